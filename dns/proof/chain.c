@@ -270,6 +270,11 @@ static struct dns__order *order_for(const struct dns_chain_spec *spec,
                           "its name leaves no room for the hashes of NSEC3: set denial to nsec");
         return NULL;
     }
+    bool patched = was != NULL && was->zone != what.zone && was->zone->block == what.zone->block &&
+                   was->hashed == what.hashed && !spec->keep;
+    struct dns__order *edited = patched ? dns__order_edit(was, what.zone) : NULL;
+    if (edited != NULL)
+        return edited;
     if (was == NULL || was->zone != what.zone || was->hashed != what.hashed ||
         was->salt_len != what.salt_len) /* one zone has one salt of its own */
         return dns__order_new(&what, diags);
@@ -315,6 +320,18 @@ static bool same(const struct dns_chain *a, const struct dns_chain *b)
            a->info.frozen == b->info.frozen && a->step == b->step &&
            a->variants_print == b->variants_print &&
            memcmp(a->kinds, b->kinds, a->zone->info.slot_count) == 0;
+}
+
+const struct dns_chain_edit *dns_chain_edits(const struct dns_chain *chain,
+                                             const struct dns_chain *previous, size_t *ret_count)
+{
+    bool only = previous != NULL && chain->order->edited_id == previous->order->id &&
+                chain->step == previous->step &&
+                chain->variants_print == previous->variants_print &&
+                memcmp(chain->kinds, previous->kinds, chain->zone->info.slot_count) == 0;
+
+    *ret_count = chain->order->edits_count;
+    return only ? chain->order->edits : NULL;
 }
 
 static struct dns_chain *make(const struct dns_chain_spec *spec, const struct dns_chain *previous,

@@ -57,6 +57,16 @@ struct dns_chain_info {
 };
 const struct dns_chain_info *dns_chain_info(const struct dns_chain *chain);
 
+/* A place where two chains differ: a link of the earlier one has gone or changed there, or one has
+ * come. What is to be signed differs only in these links and their neighbours. */
+struct dns_chain_edit {
+    uint32_t was, now; /* links; may be one behind the last */
+};
+/* Borrowed. NULL: `chain` was not made from `previous` for a patch of its zone (overlay.h), or more
+ * than that has changed. */
+const struct dns_chain_edit *dns_chain_edits(const struct dns_chain *chain,
+                                             const struct dns_chain *previous, size_t *ret_count);
+
 /* One thing to be signed. Valid during the call. */
 struct dns_to_sign {
     const uint8_t *owner;        /* wire, lower case */

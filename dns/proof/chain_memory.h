@@ -33,6 +33,9 @@ struct dns__order {
     uint32_t top, top_wildcard;             /* what dns__order_find gives for the top and its `*` */
     uint32_t longest_ttl_s;                 /* of the static sets */
     uint32_t longest_name;                  /* node */
+    uint64_t id, edited_id;       /* unique in the process; of the order that `edits` refer to */
+    struct dns_chain_edit *edits; /* NULL: it was made whole */
+    size_t edits_count;
 };
 
 enum { DNS__TOP_DNSKEY = 0, DNS__TOP_CDS, DNS__TOP_CDNSKEY, DNS__TOP_NSEC3PARAM, DNS__TOP_SETS };
@@ -60,9 +63,20 @@ struct dns_chain {
 
 /* what: zone, hashed and salt. One reference; NULL: diags says why. */
 struct dns__order *dns__order_new(const struct dns__order *what, struct gtm_diags *diags);
+/* The order of a zone that shares its block with that of `was`, at little more than the cost of the
+ * nodes that differ. NULL: make it whole. */
+struct dns__order *dns__order_edit(const struct dns__order *was, struct dns_zone *zone);
 void dns__order_unref(struct dns__order *order); /* NULL is fine */
 /* The link that is the name's own, or else covers it. The name is at or below the top. */
 uint32_t dns__order_find(const struct dns__order *order, const uint8_t *name, unsigned len);
+
+struct dns__item {
+    uint64_t key;
+    uint32_t place; /* as in dns__order.places */
+    uint32_t hash;  /* its number among the hashes */
+};
+/* Sorts by key (chain_sort.c). `spare` has room for as many. */
+void dns__sort_keys(struct dns__item *items, struct dns__item *spare, size_t count);
 
 /* ---- links (chain_link.c) ---- */
 

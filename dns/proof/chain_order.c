@@ -12,16 +12,10 @@
 
 #include <openssl/sha.h>
 
-#define FLAT_MAX   (2 * DNS_NAME_MAX + 10)
-#define RADIX_FROM 48 /* items */
-#define NEAR       32 /* links */
-#define AHEAD      16 /* nodes that are fetched before they are read */
-
-struct item {
-    uint64_t key;
-    uint32_t place; /* as in dns__order.places */
-    uint32_t hash;  /* its number among the hashes */
-};
+#define FLAT_MAX  (2 * DNS_NAME_MAX + 10)
+#define NEAR      32   /* links */
+#define EDITS_MAX 1024 /* links */
+#define AHEAD     16   /* nodes that are fetched before they are read */
 
 /* The hash of the name that begins `skip` octets into a node's. */
 struct hash {
@@ -33,7 +27,7 @@ struct hash {
 struct sorting {
     struct dns__order *order;
     const struct dns_zone *zone;
-    struct item *items, *spare;
+    struct dns__item *items, *spare;
     struct hash *hashes; /* NULL: not hashed */
     size_t count, room;
 };
@@ -176,54 +170,13 @@ static void aim_heads(struct dns__order *order, const struct bound *low, const s
 
 /* ---- sorting ---- */
 
-static void sort_few(struct item *items, size_t count)
-{
-    for (size_t i = 1; i < count; i++) {
-        struct item item = items[i];
-        size_t at = i;
-        for (; at > 0 && items[at - 1].key > item.key; at--)
-            items[at] = items[at - 1];
-        items[at] = item;
-    }
-}
-
-/* By key: by the highest octet in which they differ, then each bucket by itself. */
-/* NOLINTNEXTLINE(misc-no-recursion): eight deep at most */
-static void sort_keys(struct item *items, struct item *spare, size_t count)
-{
-    uint32_t ends[256] = {0};
-    uint64_t differ = 0;
-
-    if (count < RADIX_FROM) {
-        sort_few(items, count);
-        return;
-    }
-    for (size_t i = 1; i < count; i++)
-        differ |= items[i].key ^ items[0].key;
-    if (differ == 0)
-        return;
-    unsigned shift = (63u - (unsigned)__builtin_clzll(differ)) & ~7u;
-    for (size_t i = 0; i < count; i++)
-        ends[items[i].key >> shift & 255]++;
-    for (uint32_t b = 0, sum = 0; b < 256; b++) {
-        sum += ends[b];
-        ends[b] = sum - ends[b];
-    }
-    for (size_t i = 0; i < count; i++)
-        spare[ends[items[i].key >> shift & 255]++] = items[i];
-    memcpy(items, spare, count * sizeof(*items));
-    for (uint32_t b = 0, from = 0; b < 256; from = ends[b++])
-        if (ends[b] - from > 1)
-            sort_keys(items + from, spare, ends[b] - from);
-}
-
-static const struct dns_node *node_of(const struct sorting *s, const struct item *item)
+static const struct dns_node *node_of(const struct sorting *s, const struct dns__item *item)
 {
     return dns__zone_node(s->zone, item->place & ~DNS__LINK_DYNAMIC);
 }
 
 /* The eight octets from `at` on of what the item is sorted by; 0 behind its end. */
-static uint64_t key_at(const struct sorting *s, const struct item *item, unsigned at)
+static uint64_t key_at(const struct sorting *s, const struct dns__item *item, unsigned at)
 {
     uint8_t flat[FLAT_MAX];
 
@@ -236,9 +189,9 @@ static uint64_t key_at(const struct sorting *s, const struct item *item, unsigne
 
 /* Items whose keys are their octets from `at` on, and are so again afterwards. */
 /* NOLINTNEXTLINE(misc-no-recursion): once for eight octets of a name */
-static void sort_from(const struct sorting *s, struct item *items, size_t count, unsigned at)
+static void sort_from(const struct sorting *s, struct dns__item *items, size_t count, unsigned at)
 {
-    sort_keys(items, s->spare, count);
+    dns__sort_keys(items, s->spare, count);
     for (size_t from = 0, to = 0; from < count; from = to) {
         uint64_t key = items[from].key;
         while (to < count && items[to].key == key)
@@ -261,9 +214,9 @@ static void sort_from(const struct sorting *s, struct item *items, size_t count,
 static void add(struct sorting *s, uint32_t place, unsigned skip, uint32_t link)
 {
     const struct dns_node *node = dns__zone_node(s->zone, place);
-    struct item *item = &s->items[s->count];
+    struct dns__item *item = &s->items[s->count];
 
-    *item = (struct item){.place = link, .hash = (uint32_t)s->count++};
+    *item = (struct dns__item){.place = link, .hash = (uint32_t)s->count++};
     if (s->hashes != NULL) {
         struct hash *hash = &s->hashes[item->hash];
         *hash = (struct hash){.place = place, .skip = (uint8_t)skip};
@@ -308,6 +261,14 @@ static void add_between(struct sorting *s, const struct dns_zone_slot *slot)
             add(s, place, offsets[i], 0);
 }
 
+static void add_slot(struct sorting *s, const struct dns_zone_slot *slot)
+{
+    if ((slot->node & DNS__BETWEEN) == 0 && slot->node != 0)
+        add_node(s, slot->node);
+    else if (slot->node != 0 && s->hashes != NULL)
+        add_between(s, slot);
+}
+
 static void collect(struct sorting *s)
 {
     const struct dns_zone *zone = s->zone;
@@ -317,14 +278,11 @@ static void collect(struct sorting *s)
             dns__zone_node(zone, zone->slots[(i + 2 * AHEAD) & zone->mask].node & ~DNS__BETWEEN);
         __builtin_prefetch(later);
         __builtin_prefetch((const uint8_t *)later + 63);
-        if ((zone->slots[i].node & DNS__BETWEEN) == 0 && zone->slots[i].node != 0)
-            add_node(s, zone->slots[i].node);
-        else if (zone->slots[i].node != 0 && s->hashes != NULL)
-            add_between(s, &zone->slots[i]);
+        add_slot(s, &zone->slots[i]);
     }
 }
 
-static const uint8_t *hashed_name(const struct sorting *s, const struct item *item)
+static const uint8_t *hashed_name(const struct sorting *s, const struct dns__item *item)
 {
     const struct hash *hash = &s->hashes[item->hash];
 
@@ -348,7 +306,7 @@ static bool lay_out(struct sorting *s, struct gtm_diags *diags)
     struct dns__order *order = s->order;
 
     for (size_t i = 0; i < s->count; i++) {
-        const struct item *item = &s->items[i];
+        const struct dns__item *item = &s->items[i];
         const uint8_t *hash = s->hashes != NULL ? s->hashes[item->hash].octets : NULL;
         if (hash != NULL && i > 0 && item->key == item[-1].key &&
             memcmp(hash, s->hashes[item[-1].hash].octets, DNS__HASH3_BYTES) == 0) {
@@ -389,9 +347,9 @@ static bool owners_differ(struct sorting *s, bool of_denial, struct gtm_diags *d
         if (!of_denial && order->places[link] == 0)
             continue;
         owner_of(order, link, of_denial, &owner);
-        s->items[count++] = (struct item){.key = owner.hash, .place = link};
+        s->items[count++] = (struct dns__item){.key = owner.hash, .place = link};
     }
-    sort_keys(s->items, s->spare, count);
+    dns__sort_keys(s->items, s->spare, count);
     for (size_t i = 1; i < count; i++) {
         if (s->items[i].key != s->items[i - 1].key)
             continue;
@@ -412,18 +370,59 @@ static void find_top(struct dns__order *order)
     order->top_wildcard = dns__order_find(order, star, zone->apex_len + 2u);
 }
 
+/* These three return false or NULL when there is no memory. */
+static bool links_new(struct dns__order *order, size_t count)
+{
+    order->heads = gtm_malloc(count * sizeof(*order->heads));
+    order->places = gtm_malloc(count * sizeof(*order->places));
+    order->tails = order->hashed ? gtm_malloc(count * sizeof(*order->tails)) : NULL;
+    return order->heads != NULL && order->places != NULL &&
+           (!order->hashed || order->tails != NULL);
+}
+
+static bool sorting_init(struct sorting *s, struct dns__order *order, size_t room)
+{
+    *s = (struct sorting){.order = order, .zone = order->zone, .room = room};
+    s->items = gtm_malloc(room * sizeof(*s->items));
+    s->spare = gtm_malloc(room * sizeof(*s->spare));
+    s->hashes = order->hashed ? gtm_malloc(room * sizeof(*s->hashes)) : NULL;
+    return s->items != NULL && s->spare != NULL && (!order->hashed || s->hashes != NULL);
+}
+
+static struct dns__order *order_new(const struct dns__order *what, struct dns_zone *zone)
+{
+    static _Atomic uint64_t ids;
+    struct dns__order *order = gtm_calloc(1, sizeof(*order));
+
+    if (order == NULL)
+        return NULL;
+    atomic_init(&order->refs, 1);
+    order->id = ++ids;
+    order->zone = dns_zone_ref(zone);
+    order->hashed = what->hashed;
+    order->salt_len = what->salt_len;
+    memcpy(order->salt, what->salt, what->salt_len);
+    order->longest_name = zone->apex;
+    struct dns__owner top = {.name = dns__node_name(dns__zone_node(zone, zone->apex))};
+    dns__owner_finish(&top);
+    order->top_hash = top.hash;
+    return order;
+}
+
+static void sorting_fini(struct sorting *s)
+{
+    gtm_free(s->items);
+    gtm_free(s->spare);
+    gtm_free(s->hashes);
+}
+
 static bool fill(struct sorting *s, struct gtm_diags *diags)
 {
     struct dns__order *order = s->order;
 
-    if (s->items == NULL || s->spare == NULL || (order->hashed && s->hashes == NULL))
-        return dns__chain_refuse(s->zone, diags, "out of memory");
     collect(s);
     sort_from(s, s->items, s->count, 0);
-    order->heads = gtm_calloc(s->count, sizeof(*order->heads));
-    order->places = gtm_calloc(s->count, sizeof(*order->places));
-    order->tails = order->hashed ? gtm_calloc(s->count, sizeof(*order->tails)) : NULL;
-    if (order->heads == NULL || order->places == NULL || (order->hashed && order->tails == NULL))
+    if (!links_new(order, s->count))
         return dns__chain_refuse(s->zone, diags, "out of memory");
     if (!lay_out(s, diags) || !owners_differ(s, false, diags) ||
         (order->hashed && !owners_differ(s, true, diags)))
@@ -436,34 +435,124 @@ static bool fill(struct sorting *s, struct gtm_diags *diags)
 
 struct dns__order *dns__order_new(const struct dns__order *what, struct gtm_diags *diags)
 {
-    struct dns__order *order = gtm_calloc(1, sizeof(*order));
-
-    if (order == NULL) {
-        dns__chain_refuse(what->zone, diags, "out of memory");
-        return NULL;
-    }
-    atomic_init(&order->refs, 1);
-    order->zone = dns_zone_ref(what->zone);
-    order->hashed = what->hashed;
-    order->salt_len = what->salt_len;
-    memcpy(order->salt, what->salt, what->salt_len);
-    order->longest_name = what->zone->apex;
-    struct dns__owner top = {.name = dns__node_name(dns__zone_node(what->zone, what->zone->apex))};
-    dns__owner_finish(&top);
-    order->top_hash = top.hash;
+    struct dns__order *order = order_new(what, what->zone);
+    struct sorting s = {0};
     /* Room for every slot, so that names found twice fit; what is not used is never touched. */
-    struct sorting s = {.order = order, .zone = what->zone, .room = what->zone->mask + 1};
-    s.items = gtm_malloc(s.room * sizeof(*s.items));
-    s.spare = gtm_malloc(s.room * sizeof(*s.spare));
-    s.hashes = order->hashed ? gtm_malloc(s.room * sizeof(*s.hashes)) : NULL;
-    bool fine = fill(&s, diags);
-    gtm_free(s.items);
-    gtm_free(s.spare);
-    gtm_free(s.hashes);
+    bool fine = order != NULL && sorting_init(&s, order, what->zone->mask + 1)
+                    ? fill(&s, diags)
+                    : dns__chain_refuse(what->zone, diags, "out of memory");
+
+    sorting_fini(&s);
     if (fine)
         return order;
     dns__order_unref(order);
     return NULL;
+}
+
+/* ---- editing ---- */
+
+/* The links of those slots that the other zone does not have alike, sorted. False: there are too
+ * many, or two names may have one hash, which only owners_differ can tell. */
+static bool collect_changed(struct sorting *s, const struct dns_zone *other)
+{
+    const struct dns_zone_slot *slots = s->zone->slots;
+    uint64_t mask = s->zone->mask;
+
+    for (uint64_t i = 0; i <= mask && s->count < s->room; i++) {
+        if (memcmp(&slots[i], &other->slots[i], sizeof(*slots)) == 0 || slots[i].node == 0)
+            continue;
+        for (uint64_t step = 1, k = 0; k < 2; k++, step = mask)
+            for (uint64_t at = (i + step) & mask; slots[at].node != 0; at = (at + step) & mask)
+                if (slots[at].tag == slots[i].tag)
+                    return false;
+        add_slot(s, &slots[i]);
+    }
+    sort_from(s, s->items, s->count, 0);
+    return s->count < s->room;
+}
+
+/* The link of `was` that has the name of item i, or else the one before which it belongs. */
+static uint32_t link_for(const struct dns__order *was, const struct sorting *s, size_t i,
+                         bool *ret_there)
+{
+    if (i == s->count)
+        return UINT32_MAX;
+    const struct dns__item *item = &s->items[i];
+    const uint8_t *name = s->hashes ? hashed_name(s, item) : dns__node_name(node_of(s, item));
+    uint32_t link = dns__order_find(was, name, (unsigned)dns_name_len(name));
+    uint8_t hash[DNS__HASH3_BYTES];
+
+    if (s->hashes != NULL)
+        dns__link_hash(was, link, hash);
+    int diff = s->hashes ? memcmp(hash, s->hashes[item->hash].octets, sizeof(hash))
+                         : dns_name_compare(dns__node_name(dns__link_node(was, link)), name);
+    *ret_there = diff == 0;
+    return diff > 0 ? 0 : link + (diff < 0); /* the last hash covers those before the first */
+}
+
+static void copy_links(struct dns__order *order, const struct dns__order *was, size_t from,
+                       size_t to)
+{
+    memcpy(order->heads + order->count, was->heads + from, (to - from) * sizeof(*was->heads));
+    memcpy(order->places + order->count, was->places + from, (to - from) * sizeof(*was->places));
+    if (order->tails != NULL)
+        memcpy(order->tails + order->count, was->tails + from, (to - from) * sizeof(*was->tails));
+    order->count += (uint32_t)(to - from);
+}
+
+/* A link that changes is in both lists. Returns whether all names are as they were. */
+static bool merge(const struct dns__order *was, const struct sorting *gone,
+                  const struct sorting *come)
+{
+    struct dns__order *order = come->order;
+    bool same_names = gone->count == come->count, there = false;
+    uint32_t at = 0;
+
+    for (size_t g = 0, c = 0; g < gone->count || c < come->count;) {
+        uint32_t goes = link_for(was, gone, g, &there), comes = link_for(was, come, c, &there);
+        uint32_t link = comes <= goes ? comes : goes;
+        copy_links(order, was, at, link);
+        order->edits[order->edits_count++] = (struct dns_chain_edit){link, order->count};
+        at = link + (goes < comes);
+        g += goes < comes;
+        if (goes < comes)
+            continue;
+        const struct dns__item *item = &come->items[c++];
+        if (order->tails != NULL && come->hashes != NULL)
+            memcpy(order->tails[order->count], come->hashes[item->hash].octets + 8,
+                   sizeof(order->tails[0]));
+        order->heads[order->count] = there ? was->heads[link] : item->key;
+        order->places[order->count++] = item->place;
+        same_names &= there;
+    }
+    copy_links(order, was, at, was->count);
+    return same_names;
+}
+
+struct dns__order *dns__order_edit(const struct dns__order *was, struct dns_zone *zone)
+{
+    struct dns__order *order = order_new(was, zone), *scratch = order_new(was, was->zone);
+    struct sorting gone = {0}, come = {0};
+
+    if (order != NULL)
+        order->longest_name = was->longest_name; /* it is only warned of, and its node stays */
+    bool fine = order != NULL && scratch != NULL && sorting_init(&gone, scratch, EDITS_MAX) &&
+                sorting_init(&come, order, EDITS_MAX) && collect_changed(&gone, zone) &&
+                collect_changed(&come, was->zone) && links_new(order, was->count + come.count) &&
+                (order->edits = gtm_calloc(gone.count + come.count, sizeof(*order->edits))) != NULL;
+    if (fine && !merge(was, &gone, &come) && !order->hashed)
+        aim_heads(order, &(struct bound){.link = 0}, &(struct bound){.link = order->count});
+    sorting_fini(&gone);
+    sorting_fini(&come);
+    dns__order_unref(scratch);
+    if (!fine) {
+        dns__order_unref(order);
+        return NULL;
+    }
+    order->edited_id = was->id;
+    order->longest_ttl_s = zone->info.longest_ttl_s;
+    find_top(order);
+    return order;
 }
 
 void dns__order_unref(struct dns__order *order)
@@ -474,5 +563,6 @@ void dns__order_unref(struct dns__order *order)
     gtm_free(order->heads);
     gtm_free(order->places);
     gtm_free(order->tails);
+    gtm_free(order->edits);
     gtm_free(order);
 }

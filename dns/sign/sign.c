@@ -2,6 +2,7 @@
  *
  * See sign.h. Here a pass is set up, held against the limits, and summed up. A whole pass makes
  * each key's `main` anew; a quick one shares it, and adds newly drawn sets to `recent`.
+ * After an edit of the chain, a pass makes `main` from what has changed, and shares `recent`.
  */
 #include "dns/sign/sign_int.h"
 
@@ -107,11 +108,12 @@ static bool all_can_sign(const struct dns_keyset *keys)
     return true;
 }
 
+/* If its chain were the spec's. */
 static bool main_is_good(const struct dns_sign_spec *spec)
 {
     const struct dns_signed *was = spec->previous;
 
-    if (!was || was->chain != spec->chain || was->made_with != made_with(spec))
+    if (!was || was->made_with != made_with(spec))
         return false;
     if (spec->saved && (was->info.missing || !all_can_sign(spec->keys)) &&
         main_print(spec->saved) != was->lent_print)
@@ -160,6 +162,11 @@ static int add_task(struct dns__pass *pass, const struct dns_keyset_key *key)
         add_source(task, &task->was->recent, false);
         add_sources(task, saved, !info->can_sign);
         return dns__sigs_share(&own->main, &task->was->main);
+    }
+    if (pass->edits) {
+        add_source(task, &task->was->main, false);
+        int rc = dns__sigs_share(&own->recent, &task->was->recent);
+        return rc ? rc : dns__task_begin(task);
     }
     /* Without the secret what comes from elsewhere is the newer; and so its memory is shared. */
     bool saved_first = !info->can_sign || !task->was || task->was->main.count == 0;
@@ -314,7 +321,7 @@ static void sum_up(struct dns__pass *pass)
 {
     const struct dns_sign_spec *spec = &pass->spec;
     const struct dns_signed *lender = spec->previous ? spec->previous : spec->saved;
-    const struct dns_signed *was = pass->quick ? spec->previous : NULL; /* whose main it shares */
+    const struct dns_signed *was = pass->quick || pass->edits ? spec->previous : NULL; /* shared */
     struct dns_signed *out = pass->out;
 
     /* A doubted clock may be decades off, and serial numbers are read near to a time. */
@@ -340,7 +347,16 @@ static void sum_up(struct dns__pass *pass)
     }
 }
 
-/* GTM_ERANGE: a quick pass will not do. */
+/* Only a whole pass counts exactly, so it is the one that judges a zone near its limits. */
+static bool edit_overflows(const struct dns__pass *pass)
+{
+    for (size_t i = 0; i < pass->tasks_count; i++)
+        if (check_sets(pass, pass->tasks[i].was->main.count + lacking(&pass->tasks[i]), NULL))
+            return true;
+    return false;
+}
+
+/* GTM_ERANGE: only a whole pass will do. */
 static int run(struct dns__pass *pass, struct dns_sign_report *report, struct dns_signed **ret)
 {
     int rc = set_up(pass);
@@ -352,7 +368,8 @@ static int run(struct dns__pass *pass, struct dns_sign_report *report, struct dn
         return GTM_OK;
     }
     rc = survey_within_limits(pass, &report->lacks);
-    if (rc == GTM_OK && pass->quick && recent_overflows(pass))
+    if (rc == GTM_OK &&
+        (pass->quick ? recent_overflows(pass) : pass->edits && edit_overflows(pass)))
         return GTM_ERANGE;
     for (size_t i = 0; rc == GTM_OK && i < pass->tasks_count; i++)
         rc = dns__task_lay_out(&pass->tasks[i], &pass->err);
@@ -362,6 +379,8 @@ static int run(struct dns__pass *pass, struct dns_sign_report *report, struct dn
         rc = dns__seal(pass);
     if (rc)
         return rc;
+    if (pass->edits && (pass->tally.missing || pass->tally.clashes))
+        return GTM_ERANGE;
     sum_up(pass);
     say_why(pass, &report->lacks);
     report->made = pass->tally.made;
@@ -370,8 +389,10 @@ static int run(struct dns__pass *pass, struct dns_sign_report *report, struct dn
     return GTM_OK;
 }
 
-static int one_pass(const struct dns_sign_spec *spec, bool quick, struct dns_sign_report *report,
-                    struct dns_signed **ret, struct gtm_error *err)
+enum extent { WHOLE = 0, QUICK, EDITS };
+
+static int one_pass(const struct dns_sign_spec *spec, enum extent extent,
+                    struct dns_sign_report *report, struct dns_signed **ret, struct gtm_error *err)
 {
     struct dns__pass *pass = gtm_calloc(1, sizeof(*pass));
 
@@ -379,8 +400,12 @@ static int one_pass(const struct dns_sign_spec *spec, bool quick, struct dns_sig
     if (!pass)
         return gtm_error_set(err, GTM_ENOMEM, "signing: %s", gtm_err_text(GTM_ENOMEM));
     pass->spec = *spec;
-    pass->quick = quick;
-    int rc = run(pass, report, ret);
+    pass->quick = extent == QUICK;
+    if (extent == EDITS) {
+        pass->edits = dns_chain_edits(spec->chain, spec->previous->chain, &pass->edits_count);
+        pass->spec.drawn = NULL;
+    }
+    int rc = extent == EDITS && !pass->edits ? GTM_ERANGE : run(pass, report, ret);
     report->wrong = pass->wrong;
     if (rc && pass->err.code == rc)
         *err = pass->err;
@@ -394,9 +419,25 @@ static int one_pass(const struct dns_sign_spec *spec, bool quick, struct dns_sig
 static int least_pass(const struct dns_sign_spec *spec, struct dns_sign_report *report,
                       struct dns_signed **ret, struct gtm_error *err)
 {
-    int rc = main_is_good(spec) ? one_pass(spec, true, report, ret, err) : GTM_ERANGE;
+    const struct dns_signed *was = spec->previous;
+    struct dns_sign_spec next = *spec;
+    struct dns_signed *edited = NULL;
+    size_t made = 0;
 
-    return rc == GTM_ERANGE ? one_pass(spec, false, report, ret, err) : rc;
+    if (was && main_is_good(spec) && !was->info.missing && !spec->no_pen &&
+        all_can_sign(spec->keys) && was->chain != spec->chain &&
+        one_pass(spec, EDITS, report, &edited, err) == GTM_OK) {
+        next.previous = edited;
+        made = report->made;
+    }
+    int rc = next.previous && next.previous->chain == spec->chain && main_is_good(&next)
+                 ? one_pass(&next, QUICK, report, ret, err)
+                 : GTM_ERANGE;
+    if (rc == GTM_ERANGE)
+        rc = one_pass(&next, WHOLE, report, ret, err);
+    report->made += made;
+    dns_signed_unref(edited);
+    return rc;
 }
 
 struct dns_signed *dns_sign(const struct dns_sign_spec *spec, struct dns_sign_report *ret_report,

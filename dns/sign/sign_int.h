@@ -44,7 +44,10 @@ struct dns__tally {
 struct dns__pass {
     struct dns_sign_spec spec;
     struct dns_signed *out;
-    bool quick;      /* only drawn sets are looked at, and go to `recent` */
+    bool quick; /* only drawn sets are looked at, and go to `recent` */
+    /* Not NULL: the chain is an edit of the previous one, and only these places are looked at. */
+    const struct dns_chain_edit *edits;
+    size_t edits_count;
     bool with_drawn; /* there are some, and not too many */
     size_t links, blocks;
     bool *block_lacks;

@@ -176,13 +176,13 @@ static void count_missing(struct dns__hand *hand, const struct item *item)
 
 /* ---- the survey ---- */
 
-static void mark(struct dns__task *task, const struct dns__sig *sig)
+static void mark(struct dns__task *task, const struct dns__sig *sig, bool stays)
 {
     const struct dns__sigs *base = task->sources[0].table;
     size_t shard = dns__shard_of(base->bits, sig->id);
     size_t i = (size_t)((const uint8_t *)sig - base->shards[shard]->sigs) / base->sig_bytes;
 
-    atomic_store_explicit(&task->stays[task->stays_at[shard] + i], 1, memory_order_relaxed);
+    atomic_store_explicit(&task->stays[task->stays_at[shard] + i], stays, memory_order_relaxed);
 }
 
 static void survey_item(struct walk *walk, struct dns__task *task, const struct item *item)
@@ -198,7 +198,7 @@ static void survey_item(struct walk *walk, struct dns__task *task, const struct 
         atomic_fetch_add_explicit(&task->lacks[dns__shard_of(DNS__SHARD_BITS_MAX, item->id)], 1,
                                   memory_order_relaxed);
     else if (task->stays && choice.sig)
-        mark(task, choice.sig);
+        mark(task, choice.sig, true);
     walk->hand->tally.unverified += choice.verify;
     if (!choice.stays || choice.verify)
         pass->block_lacks[walk->block] = true;
@@ -239,8 +239,50 @@ static int survey_block(struct dns__hand *hand, size_t block)
     return rc;
 }
 
+static int unmark_set(struct walk *walk, const struct dns_to_sign *what,
+                      const struct dns_rrset *set, const struct item *item)
+{
+    struct dns__pass *pass = walk->hand->pass;
+
+    for (size_t i = 0; set == what->set && i < pass->tasks_count; i++) {
+        const struct dns__sig *sig = dns__sigs_find(pass->tasks[i].sources[0].table, item->id);
+        if (sig)
+            mark(&pass->tasks[i], sig, false);
+    }
+    return GTM_OK;
+}
+
+/* All signatures stay, except those around the edits; these places are then surveyed as usual. */
+static int survey_edits(struct dns__hand *hand, size_t unit)
+{
+    struct dns__pass *pass = hand->pass;
+    const struct dns_chain *before = pass->spec.previous->chain;
+    size_t links = dns_chain_info(before)->links;
+    struct walk walk = {.hand = hand, .visit = unmark_set};
+    int rc = GTM_OK;
+
+    (void)unit;
+    for (size_t i = 0; i < pass->tasks_count; i++)
+        memset((void *)pass->tasks[i].stays, 1, pass->tasks[i].sources[0].table->count);
+    for (size_t i = 0; rc == GTM_OK && i < pass->edits_count; i++) {
+        for (size_t k = 0; rc == GTM_OK && k < 2; k++) {
+            size_t link = (pass->edits[i].was + links - k) % links;
+            rc = dns_chain_walk(before, link, link + 1, false, visit_thing, &walk);
+        }
+        for (size_t k = 0; k < 3; k++)
+            pass->block_lacks[(pass->edits[i].now + pass->links + 1 - k) % pass->links /
+                              DNS__BLOCK_LINKS] = true;
+    }
+    for (size_t block = 0; rc == GTM_OK && block < pass->blocks; block++)
+        if (pass->block_lacks[block])
+            rc = survey_block(hand, block);
+    return rc;
+}
+
 int dns__survey(struct dns__pass *pass)
 {
+    if (pass->edits)
+        return dns__hands_run(pass, 1, 0, survey_edits);
     return dns__hands_run(pass, pass->blocks, pass->blocks / 16, survey_block);
 }
 

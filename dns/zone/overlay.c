@@ -6,7 +6,6 @@
 
 #include "dns/zone/zone_build.h"
 #include "dns/zone/zone_cursor.h"
-#include "gtm/base/mem.h"
 
 #define HIDES (DNS_NODE_CUT | DNS_NODE_BELOW)
 
@@ -111,75 +110,91 @@ bool dns_overlay_covered(const struct dns_zone *zone, const uint8_t *name)
 
 /* --- laying --- */
 
-struct laying {
-    const struct dns_zone *zone;
-    const struct dns_overlay_set *const *sets;
-    size_t count, left_out;
-    uint32_t serial_add;
+struct feeding {
+    struct dns__build *b;
+    const struct dns_overlay *overlay;
+    size_t left_out;
 };
 
-static int feed_zone(struct dns__build *b, const struct laying *l)
+static int feed_record(void *ctx, const uint8_t *owner, uint16_t type, uint32_t ttl,
+                       const uint8_t *rdata, uint16_t rdlen, int64_t slot)
 {
-    uint8_t *rdata = gtm_malloc(DNS_ZONE_CURSOR_RDATA);
-    struct dns_zone_cursor cursor = {0};
-    struct dns_zone_rr rr;
+    const struct feeding *f = ctx;
+    struct dns_record record = {
+        .owner = owner, .type = type, .ttl = ttl, .rdata = rdata, .rdlen = rdlen};
+    uint8_t soa[DNS_SOA_RDATA_MAX];
 
-    if (rdata == NULL)
-        return b->failed = GTM_ENOMEM;
-    while (b->failed == 0 && dns_zone_cursor_next(l->zone, &cursor, rdata, &rr)) {
-        if (rr.dynamic >= 0) {
-            dns__build_slot(b, rr.owner, rr.type, (uint32_t)rr.dynamic);
-            continue;
-        }
-        if (rr.type == DNS_TYPE_SOA)
-            dns_put32(rdata + rr.rdlen - 20, l->zone->info.serial + l->serial_add);
-        dns__build_record(b, &(struct dns_record){.owner = rr.owner,
-                                                  .type = rr.type,
-                                                  .ttl = rr.ttl_s,
-                                                  .rdata = rdata,
-                                                  .rdlen = (uint16_t)rr.rdlen});
+    if (type == DNS_TYPE_SOA) {
+        record.rdata = memcpy(soa, rdata, rdlen);
+        dns_put32(soa + rdlen - 20, f->overlay->zone->info.serial + f->overlay->serial_add);
     }
-    gtm_free(rdata);
+    if (slot >= 0)
+        dns__build_slot(f->b, owner, type, (uint32_t)slot);
+    else
+        dns__build_record(f->b, &record);
+    return f->b->failed;
+}
+
+void dns__overlay_feed_node(struct dns__build *b, const struct dns_overlay *overlay,
+                            const struct dns_node *node)
+{
+    if (b->failed == 0)
+        b->failed =
+            dns__zone_walk_node(overlay->zone, node, feed_record, &(struct feeding){b, overlay, 0});
+}
+
+bool dns__overlay_feed_set(struct dns__build *b, const struct dns_overlay *overlay,
+                           const struct dns_overlay_set *set)
+{
+    bool fits = dns_overlay_clash(overlay->zone, set->name, set->type) == DNS_OVERLAY_FITS;
+
+    for (size_t r = 0; fits && r < set->count; r++)
+        dns__build_record(b, &(struct dns_record){.owner = set->name,
+                                                  .type = set->type,
+                                                  .ttl = set->ttl_s,
+                                                  .rdata = set->rdatas[r].data,
+                                                  .rdlen = set->rdatas[r].len});
+    return fits;
+}
+
+static int feed_all(struct dns__build *b, void *ctx)
+{
+    struct feeding *f = ctx;
+
+    f->b = b;
+    b->for_patches = true;
+    b->failed = dns_zone_walk(f->overlay->zone, feed_record, f);
+    for (size_t i = 0; i < f->overlay->count && b->failed == 0; i++)
+        f->left_out += !dns__overlay_feed_set(b, f->overlay, f->overlay->sets[i]);
     return b->failed;
 }
 
-static int feed(struct dns__build *b, void *ctx)
+struct dns_zone *dns__overlay_make(const struct dns_overlay *overlay, dns__feed_fn *feed, void *ctx,
+                                   struct gtm_error *err)
 {
-    struct laying *l = ctx;
-
-    feed_zone(b, l);
-    for (size_t i = 0; i < l->count && b->failed == 0; i++) {
-        const struct dns_overlay_set *set = l->sets[i];
-        bool fits = dns_overlay_clash(l->zone, set->name, set->type) == DNS_OVERLAY_FITS;
-        l->left_out += !fits;
-        for (size_t r = 0; fits && r < set->count; r++)
-            dns__build_record(b, &(struct dns_record){.owner = set->name,
-                                                      .type = set->type,
-                                                      .ttl = set->ttl_s,
-                                                      .rdata = set->rdatas[r].data,
-                                                      .rdlen = set->rdatas[r].len});
-    }
-    return b->failed;
-}
-
-struct dns_zone *dns_overlay_lay(const struct dns_zone *zone, enum dns_zone_signing signing,
-                                 const struct dns_overlay_set *const *sets, size_t count,
-                                 uint32_t serial_add, size_t *ret_left_out, struct gtm_error *err)
-{
+    const struct dns_zone *zone = overlay->zone;
     char origin[DNS_NAME_TEXT_MAX];
-    struct laying l = {.zone = zone, .sets = sets, .count = count, .serial_add = serial_add};
     struct gtm_diags diags = {0};
     const struct dns_zone_spec spec = {.origin = dns_name_text(zone->apex_name, origin),
                                        .path = "",
                                        .slot_count = zone->info.slot_count,
-                                       .signing = signing};
-    struct dns_zone *laid = dns__zone_make(&spec, feed, &l, &diags);
+                                       .signing = overlay->signing};
+    struct dns_zone *laid = dns__zone_make(&spec, feed, ctx, &diags);
 
     if (laid == NULL)
         gtm_diags_first(&diags, err);
     else
         laid->info.signed_at = zone->info.signed_at;
     gtm_diags_fini(&diags);
-    *ret_left_out = l.left_out;
+    return laid;
+}
+
+struct dns_zone *dns_overlay_lay(const struct dns_overlay *overlay, size_t *ret_left_out,
+                                 struct gtm_error *err)
+{
+    struct feeding f = {.overlay = overlay};
+    struct dns_zone *laid = dns__overlay_make(overlay, feed_all, &f, err);
+
+    *ret_left_out = f.left_out;
     return laid;
 }

@@ -39,12 +39,25 @@ bool dns_overlay_is(const struct dns_zone *zone, const uint8_t *name, uint16_t t
 /* Does a dynamic wildcard answer for the name? */
 bool dns_overlay_covered(const struct dns_zone *zone, const uint8_t *name);
 
-/* The zone with those of the sets that fit, and its serial raised. The sets fit beside each other.
- * signing: as the zone was loaded, and not DNS_ZONE_SIGNATURES_KEPT. One reference; NULL: err says
+/* All borrowed. */
+struct dns_overlay {
+    const struct dns_zone *zone;
+    enum dns_zone_signing signing; /* as the zone was loaded, and not DNS_ZONE_SIGNATURES_KEPT */
+    /* They fit beside each other, and are sorted by name (dns_name_compare) and type. */
+    const struct dns_overlay_set *const *sets;
+    size_t count;
+    uint32_t serial_add;
+};
+/* The zone with those of the sets that fit, and its serial raised. One reference; NULL: err says
  * why. Takes long: worker threads only. */
-struct dns_zone *dns_overlay_lay(const struct dns_zone *zone, enum dns_zone_signing signing,
-                                 const struct dns_overlay_set *const *sets, size_t count,
-                                 uint32_t serial_add, size_t *ret_left_out, struct gtm_error *err);
+struct dns_zone *dns_overlay_lay(const struct dns_overlay *overlay, size_t *ret_left_out,
+                                 struct gtm_error *err);
+/* The same zone at little more than the cost of the names that have changed. `laid` and *left_out
+ * are what either function made of `before`, which has the same zone; a set that has not changed
+ * has the same address in both. NULL: use dns_overlay_lay, because the change is large or affects
+ * other names, or the room for patches is used up. */
+struct dns_zone *dns_overlay_patch(const struct dns_overlay *now, const struct dns_overlay *before,
+                                   struct dns_zone *laid, size_t *left_out);
 
 /* --- one record's data (rdata_text.c) --- */
 

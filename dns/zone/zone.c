@@ -8,6 +8,9 @@
 #include "dns/zone/zone_memory.h"
 #include "gtm/base/mem.h"
 
+/* rdata grows by at most two names of 255 octets when it is expanded */
+#define SCRATCH_BYTES (65535 + 2 * DNS_NAME_MAX)
+
 const struct dns_node dns__between;
 
 bool dns__is_between(const struct dns_zone *zone, uint32_t slot_node, const uint8_t *name,
@@ -30,12 +33,14 @@ struct dns_zone *dns_zone_ref(struct dns_zone *zone)
     return zone;
 }
 
+/* NOLINTNEXTLINE(misc-no-recursion): an owner has no owner */
 void dns_zone_unref(struct dns_zone *zone)
 {
     if (zone == NULL || atomic_fetch_sub_explicit(&zone->refs, 1, memory_order_acq_rel) != 1)
         return;
     gtm_free(zone->slots_memory);
     gtm_free(zone->block_memory);
+    dns_zone_unref(zone->block_owner);
     gtm_free(zone);
 }
 
@@ -88,10 +93,21 @@ static int walk_set(const struct dns_zone *zone, const uint8_t *owner, const str
     return 0;
 }
 
+int dns__zone_walk_node(const struct dns_zone *zone, const struct dns_node *node,
+                        dns_zone_walk_fn fn, void *ctx)
+{
+    uint8_t *scratch = gtm_malloc(SCRATCH_BYTES);
+    int rc = scratch != NULL ? 0 : GTM_ENOMEM;
+
+    for (unsigned s = 0; rc == 0 && s < node->sets_count; s++)
+        rc = walk_set(zone, dns__node_name(node), &node->sets[s], fn, ctx, scratch);
+    gtm_free(scratch);
+    return rc;
+}
+
 int dns_zone_walk(const struct dns_zone *zone, dns_zone_walk_fn fn, void *ctx)
 {
-    /* rdata grows by at most two names of 255 octets when it is expanded */
-    uint8_t *scratch = gtm_malloc(65535 + 2 * DNS_NAME_MAX);
+    uint8_t *scratch = gtm_malloc(SCRATCH_BYTES);
     int rc = 0;
 
     if (scratch == NULL)

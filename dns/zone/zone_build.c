@@ -10,8 +10,9 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/str.h"
 
-#define CHUNK_BYTES  (1u << 20)
-#define TTL_UNSAID_S 3600 /* of records before any TTL is stated, as other servers take it */
+#define CHUNK_BYTES       (1u << 20)
+#define FIRST_CHUNK_BYTES 32768 /* enough for most zones, and too small to be mapped each time */
+#define TTL_UNSAID_S      3600  /* of records before any TTL is stated, as other servers take it */
 
 struct dns__chunk {
     struct dns__chunk *next;
@@ -24,7 +25,7 @@ static void *arena(struct dns__build *b, size_t len)
     struct dns__chunk *c = b->chunks;
 
     if (c == NULL || c->cap - c->used < len) {
-        size_t cap = len > CHUNK_BYTES ? len : CHUNK_BYTES;
+        size_t usual = c == NULL ? FIRST_CHUNK_BYTES : CHUNK_BYTES, cap = len > usual ? len : usual;
         c = gtm_malloc(sizeof(*c) + cap);
         if (c == NULL) {
             b->failed = GTM_ENOMEM;
@@ -452,7 +453,11 @@ static struct dns_zone *assemble(struct dns__build *b, uint32_t negative_soa)
         slots[at].node = b->nodes[i].place != 0 ? b->nodes[i].place
                                                 : DNS__BETWEEN | b->nodes[b->nodes[i].last].place;
     }
-    uint8_t *block = gtm_realloc(b->block, b->block_len);
+    size_t spare = b->for_patches && b->block_len < UINT32_MAX ? b->block_len / 4 : 0;
+    uint8_t *block = gtm_realloc(b->block, b->block_len + spare);
+    zone->block_bytes = b->block_len + (block != NULL ? spare : 0);
+    atomic_init(&zone->block_used, b->block_len);
+    zone->glue_branches = b->glue_branches;
     zone->block_memory = block != NULL ? block : b->block;
     b->block = NULL;
     zone->block = zone->block_memory;

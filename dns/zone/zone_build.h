@@ -59,7 +59,9 @@ struct dns__build {
     bool is_signed; /* and where: struct dns_zone_info */
     uint32_t signed_at;
 
-    uint8_t *block; /* the zone's memory, growing */
+    uint64_t glue_branches; /* struct dns_zone */
+    bool for_patches;       /* the block gets spare room */
+    uint8_t *block;         /* the zone's memory, growing */
     size_t block_len, block_cap;
     int failed; /* GTM_ENOMEM or GTM_ELIMIT, sticky */
 };
@@ -73,6 +75,24 @@ struct dns_zone *dns__zone_make(const struct dns_zone_spec *spec, dns__feed_fn *
 void dns__build_record(struct dns__build *b, const struct dns_record *record);
 struct dns__rec *dns__build_slot(struct dns__build *b, const uint8_t *owner, uint16_t type,
                                  uint32_t slot);
+
+/* The same for overlay.c and overlay_patch.c. They add the zone's own records at a node, and a set
+ * if it fits; and make the zone with the overlay's name and settings. */
+struct dns_overlay;
+struct dns_overlay_set;
+void dns__overlay_feed_node(struct dns__build *b, const struct dns_overlay *overlay,
+                            const struct dns_node *node);
+bool dns__overlay_feed_set(struct dns__build *b, const struct dns_overlay *overlay,
+                           const struct dns_overlay_set *set);
+struct dns_zone *dns__overlay_make(const struct dns_overlay *overlay, dns__feed_fn *feed, void *ctx,
+                                   struct gtm_error *err);
+
+/* A bit that is the same for all names that end in the same label below the top. hashes: of
+ * dns__hash_name; depth: the name's labels below the top. */
+static inline uint64_t dns__branch_bit(const uint64_t *hashes, unsigned depth)
+{
+    return UINT64_C(1) << (hashes[depth > 0 ? depth - 1 : 0] & 63);
+}
 
 /* The node of a canonical, padded name of the zone, or DNS__NONE. */
 uint32_t dns__build_find(const struct dns__build *b, const uint8_t *name, unsigned len);

@@ -190,6 +190,12 @@ uint32_t dns__image_glue(struct dns__build *b, const struct dns__bnode *cut)
         uint8_t name[DNS_NAME_MAX + DNS_HASH_PAD] = {0};
         unsigned len = (unsigned)dns_name_lower(rec->rdata, name);
         uint32_t server = dns__build_covering(b, name, len);
+        uint8_t offsets[DNS_LABELS_MAX];
+        uint64_t hashes[DNS_LABELS_MAX];
+        unsigned labels = dns__hash_name(name, offsets, hashes);
+        if (server == DNS__NONE ||
+            b->nodes[server].cut == DNS__NONE) /* no patch goes below a cut */
+            b->glue_branches |= dns__branch_bit(hashes, labels - b->origin_labels);
         if (server != DNS__NONE)
             put_addresses(b, w, name, &b->nodes[server]);
     }

@@ -92,8 +92,14 @@ struct dns_zone {
     uint8_t apex_len, apex_labels;
     uint8_t apex_name[DNS_NAME_MAX];
     struct dns_zone_info info;
+    uint64_t glue_branches; /* dns__branch_bit of the names whose addresses are or would be glue */
     atomic_int refs;
     void *slots_memory, *block_memory;
+    /* A patched zone (overlay.h) has its nodes in the block of the zone that was last built whole,
+     * and a reference on that. Nodes never change, so equal places there are equal nodes. */
+    struct dns_zone *block_owner;
+    atomic_size_t block_used; /* octets, of an owner; patches raise it, even beyond block_bytes */
+    size_t block_bytes;
 };
 
 static inline const struct dns_node *dns__zone_node(const struct dns_zone *zone, uint32_t place)
@@ -177,6 +183,10 @@ static inline bool dns__signers_type(uint16_t type, bool at_top)
     return type == DNS_TYPE_RRSIG || type == DNS_TYPE_NSEC || type == DNS_TYPE_NSEC3 ||
            (at_top && (dns__keys_type(type) || type == DNS_TYPE_NSEC3PARAM || type == 63));
 }
+
+/* dns_zone_walk for one node. */
+int dns__zone_walk_node(const struct dns_zone *zone, const struct dns_node *node,
+                        dns_zone_walk_fn fn, void *ctx);
 
 /* The uncompressed rdata of the record whose rdata stands at rdata_at of the image; out: rdlen +
  * two names' room. Returns its octets. */

@@ -67,8 +67,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     is_written_as_it_is(table);
     struct dns_zone *zone = dns_zone_load_text(
         &(struct dns_zone_spec){.origin = "example.com", .path = ""}, ZONE, strlen(ZONE), &diags);
-    dns_zone_unref(dns_overlay_lay(zone, DNS_ZONE_UNSIGNED, table->overlay.sets,
-                                   table->overlay.count, 1, &left_out, &err));
+    const struct dns_overlay overlay = {zone, DNS_ZONE_UNSIGNED, table->overlay.sets,
+                                        table->overlay.count, 1};
+    dns_zone_unref(dns_overlay_lay(&overlay, &left_out, &err));
     dns_zone_unref(zone);
     gtm_diags_fini(&diags);
     records__table_unref(table);

@@ -72,6 +72,12 @@ static struct gtm_compiled *shell_new(struct gtm_compiled *under)
     return shell;
 }
 
+static struct dns_overlay over(const struct gtm__zone *zone, const struct gtm_overlay *overlay)
+{
+    return (struct dns_overlay){zone->zone, zone->signing, overlay->sets, overlay->count,
+                                (uint32_t)overlay->version};
+}
+
 /* was: the zone in what is shown, if that is laid over the same text; or NULL. */
 static bool lay(struct gtm_compiled *shell, size_t z, struct gtm_overlay *overlay,
                 const struct gtm__zone *was, struct gtm_error *err)
@@ -79,11 +85,15 @@ static bool lay(struct gtm_compiled *shell, size_t z, struct gtm_overlay *overla
     struct gtm__zone *zone = &shell->zones[z];
     struct dns_zone_info before, after;
     bool same = was && was->overlay == overlay;
-    size_t left_out = same ? was->left_out : 0;
-    struct dns_zone *laid =
-        same ? dns_zone_ref(was->zone)
-             : dns_overlay_lay(zone->zone, zone->signing, overlay->sets, overlay->count,
-                               (uint32_t)overlay->version, &left_out, err);
+    const struct dns_overlay now = over(zone, overlay);
+    size_t left_out = was ? was->left_out : 0;
+    struct dns_zone *laid = same ? dns_zone_ref(was->zone) : NULL;
+    if (!laid && was && was->overlay) {
+        const struct dns_overlay earlier = over(zone, was->overlay);
+        laid = dns_overlay_patch(&now, &earlier, was->zone, &left_out);
+    }
+    if (!laid)
+        laid = dns_overlay_lay(&now, &left_out, err);
     if (!laid)
         return false;
     dns_zone_info(zone->zone, &before);

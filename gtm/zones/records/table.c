@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define WASTED_SHARE 8 /* of a table's bytes, that lost sets may take */
+
 static void *put(char **at, const void *data, size_t len)
 {
     void *place = *at;
@@ -160,11 +162,44 @@ struct records__set *records__find(const struct records__table *table, const uin
                : NULL;
 }
 
+/* References on the sets that a table has beyond those of the table before it. Counting all sets
+ * for each table would take most of the time of a small change. */
+struct records__holder {
+    atomic_int refs;
+    struct records__holder *before; /* NULL: it has all */
+    struct records__list list;
+    size_t wasted_bytes; /* with those before: for sets that the table does not have any more */
+};
+
+static void holder_unref(struct records__holder *holder)
+{
+    while (holder && atomic_fetch_sub_explicit(&holder->refs, 1, memory_order_acq_rel) == 1) {
+        struct records__holder *before = holder->before;
+        records__list_fini(&holder->list);
+        gtm_free(holder);
+        holder = before;
+    }
+}
+
+/* Lets go of the sets that the table has lost. Without memory they stay for now. */
+static void hold_all(struct records__table *table)
+{
+    struct records__list all = {0};
+    if (GTM_GROW(all.sets, all.cap, table->overlay.count + 1) != GTM_OK)
+        return;
+    for (; all.count < table->overlay.count; all.count++)
+        all.sets[all.count] = records__set_ref(records__at(table, all.count));
+    holder_unref(table->holder->before);
+    records__list_fini(&table->holder->list);
+    table->holder->before = NULL;
+    table->holder->list = all;
+    table->holder->wasted_bytes = 0;
+}
+
 static void table_free(struct gtm_overlay *overlay)
 {
     struct records__table *table = (struct records__table *)overlay;
-    for (size_t i = 0; i < overlay->count; i++)
-        records__set_unref(records__at(table, i));
+    holder_unref(table->holder);
     gtm_free((void *)overlay->sets);
     gtm_free(table);
 }
@@ -174,11 +209,62 @@ void records__table_unref(struct records__table *table)
     gtm_overlay_unref(table ? &table->overlay : NULL);
 }
 
-static void append(struct records__table *table, struct records__set *set)
+/* With the sums of `from` (may be NULL), and room for its sets and `more`. NULL: out of memory. */
+static struct records__table *table_after(const struct records__table *from, size_t more)
 {
-    table->overlay.sets[table->overlay.count++] = &records__set_ref(set)->is.dns;
-    table->sum += set->print;
-    table->bytes += set->bytes;
+    struct records__table *out = gtm_calloc(1, sizeof(*out));
+    if (!out)
+        return NULL;
+    atomic_init(&out->overlay.refs, 1);
+    out->overlay.free = table_free;
+    out->overlay.sets =
+        gtm_malloc((records__count(from) + more + 1) * sizeof(struct dns_overlay_set *));
+    out->holder = gtm_calloc(1, sizeof(*out->holder));
+    if (out->holder)
+        atomic_init(&out->holder->refs, 1);
+    if (!out->overlay.sets || !out->holder) {
+        table_free(&out->overlay);
+        return NULL;
+    }
+    if (from) {
+        out->sum = from->sum;
+        out->bytes = from->bytes;
+        out->holder->before = from->holder;
+        out->holder->wasted_bytes = from->holder->wasted_bytes + sizeof(*out->holder);
+        atomic_fetch_add_explicit(&from->holder->refs, 1, memory_order_relaxed);
+    }
+    return out;
+}
+
+static void copy_sets(struct records__table *out, const struct records__table *table, size_t from,
+                      size_t to)
+{
+    if (from < to)
+        memcpy((void *)&out->overlay.sets[out->overlay.count],
+               (const void *)&table->overlay.sets[from],
+               (to - from) * sizeof(struct dns_overlay_set *));
+    out->overlay.count += to - from;
+}
+
+/* Appends the entry in place of `old` (may be NULL). GTM_ENOMEM. */
+static int replace(struct records__table *out, struct records__set *old, struct records__set *set)
+{
+    /* A page that is written again repeats sets. They keep their address, and so their nodes. */
+    if (old && set->is.dns.count && old->print == set->print) {
+        out->overlay.sets[out->overlay.count++] = &old->is.dns;
+        return GTM_OK;
+    }
+    if (old) {
+        out->sum -= old->print;
+        out->bytes -= old->bytes;
+        out->holder->wasted_bytes += old->bytes;
+    }
+    if (!set->is.dns.count)
+        return GTM_OK;
+    out->overlay.sets[out->overlay.count++] = &set->is.dns;
+    out->sum += set->print;
+    out->bytes += set->bytes;
+    return records__list_add(&out->holder->list, records__set_ref(set));
 }
 
 /* Of places in a list: by name and type, and of equal ones the later behind. */
@@ -194,34 +280,31 @@ struct records__table *records__apply(const struct records__table *table,
                                       const struct records__list *entries)
 {
     size_t had = records__count(table), at = 0, count = entries->count;
-    struct records__table *out = gtm_calloc(1, sizeof(*out));
+    struct records__table *out = table_after(table, count);
     struct records__set ***order = gtm_calloc(count + 1, sizeof(*order));
-    if (out)
-        out->overlay.sets = gtm_calloc(had + count + 1, sizeof(struct dns_overlay_set *));
-    if (!out || !order || !out->overlay.sets) {
-        gtm_free(out ? (void *)out->overlay.sets : NULL);
-        gtm_free(out);
-        gtm_free(order);
-        return NULL;
-    }
-    atomic_init(&out->overlay.refs, 1);
-    out->overlay.free = table_free;
-    for (size_t i = 0; i < count; i++)
+    int rc = out && order ? GTM_OK : GTM_ENOMEM;
+    for (size_t i = 0; rc == GTM_OK && i < count; i++)
         order[i] = &entries->sets[i];
-    qsort(order, count, sizeof(*order), by_key);
-    for (size_t i = 0; i < count; i++) {
-        struct records__set *set = *order[i];
-        const struct dns_overlay_set *key = &set->is.dns;
+    if (rc == GTM_OK)
+        qsort(order, count, sizeof(*order), by_key);
+    for (size_t i = 0; rc == GTM_OK && i < count; i++) {
+        const struct dns_overlay_set *key = &(*order[i])->is.dns;
         if (i + 1 < count && records__compare(*order[i + 1], key->name, key->type) == 0)
             continue;
-        for (size_t to = records__seek(table, key->name, key->type); at < to; at++)
-            append(out, records__at(table, at));
-        at += at < had && records__compare(records__at(table, at), key->name, key->type) == 0;
-        if (key->count)
-            append(out, set);
+        size_t to = records__seek(table, key->name, key->type);
+        bool there =
+            to < had && records__compare(records__at(table, to), key->name, key->type) == 0;
+        copy_sets(out, table, at, to);
+        at = to + there;
+        rc = replace(out, there ? records__at(table, to) : NULL, *order[i]);
     }
-    for (; at < had; at++)
-        append(out, records__at(table, at));
     gtm_free(order);
+    if (rc != GTM_OK) {
+        records__table_unref(out);
+        return NULL;
+    }
+    copy_sets(out, table, at, had);
+    if (out->holder->wasted_bytes > out->bytes / WASTED_SHARE)
+        hold_all(out);
     return out;
 }

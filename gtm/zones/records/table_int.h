@@ -54,6 +54,7 @@ struct records__table {
     struct gtm_overlay overlay;
     uint64_t sum; /* of all prints */
     size_t bytes;
+    struct records__holder *holder; /* has the references on its sets */
 };
 /* For these, table NULL is an empty one. */
 size_t records__count(const struct records__table *table);

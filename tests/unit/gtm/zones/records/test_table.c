@@ -332,8 +332,9 @@ static void a_later_file_wins_and_the_set_is_kept(void **state)
            {"add a A 192.0.2.1|add b CNAME x|add x.cut TXT x|add free TXT x|add n NS ns1", "done"});
     dns_zone_unref(w->zone);
     w->zone = zone_of(ZONE "a A 192.0.2.7\na A 192.0.2.8\nb TXT x\ncut NS ns1\nx.n TXT x\n");
-    struct dns_zone *laid = dns_overlay_lay(w->zone, DNS_ZONE_UNSIGNED, w->table->overlay.sets,
-                                            w->table->overlay.count, 3, &left_out, &err);
+    const struct dns_overlay overlay = {w->zone, DNS_ZONE_UNSIGNED, w->table->overlay.sets,
+                                        w->table->overlay.count, 3};
+    struct dns_zone *laid = dns_overlay_lay(&overlay, &left_out, &err);
     assert_non_null(laid);
     assert_int_equal(left_out, 4);
     dns_zone_info(laid, &info);
