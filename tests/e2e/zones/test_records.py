@@ -184,7 +184,7 @@ def test_secondaries_are_told_and_get_them():
         peer.bind((address(41), 5354))
         peer.settimeout(30)
         peers = f"    secondaries: [{{address: {address(41)}, port: 5354}}]\n    transfer: [{{networks: [127.0.0.0/8]}}]\n"
-        with gtmd(INTENT + peers, zones=FILES) as node:
+        with gtmd(INTENT + peers + "    secondaries_follow: false\n", zones=FILES) as node:  # which would raise the serial, too
             change(node, step("set", "shop", "A", "192.0.2.7"))
             while True:
                 told = dns.message.from_wire(peer.recv(2000))
