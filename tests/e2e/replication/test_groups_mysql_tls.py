@@ -63,7 +63,7 @@ def swap_certificate(primary):
 
 def end_streams(primary):
     for stream, in primary.sql("SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'"):
-        primary.sql(f"KILL {stream}")
+        primary.value(f"KILL {stream}")  # it may have ended meanwhile
 
 
 @pytest.mark.parametrize("flavour", FLAVOURS)
