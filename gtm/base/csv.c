@@ -353,19 +353,87 @@ static int take_after(const char **p, char mark)
     return take_digits(p);
 }
 
+/* An English name, whole or by three letters or more; moves *p. Returns its number from 1, or 0. */
+static int take_name(const char **p, const char *const *names)
+{
+    size_t len = 0;
+    while (isalpha((unsigned char)(*p)[len]))
+        len++;
+    for (int i = 0; len >= 3 && names[i]; i++)
+        if (strncasecmp(*p, names[i], len) == 0) {
+            *p += len;
+            return i + 1;
+        }
+    return 0;
+}
+
+struct date {
+    int year, month, day;
+};
+
+/* A month's name, a day and a year of four digits have one meaning in any order. */
+static bool take_named_date(const char **p, struct date *ret)
+{
+    static const char *const months[] = {"January",  "February", "March",  "April",     "May",
+                                         "June",     "July",     "August", "September", "October",
+                                         "November", "December", NULL};
+    static const char *const weekdays[] = {"Monday", "Tuesday",  "Wednesday", "Thursday",
+                                           "Friday", "Saturday", "Sunday",    NULL};
+    *ret = (struct date){0};
+    take_name(p, weekdays);
+    for (int part = 0; part < 3; part++) {
+        *p += strspn(*p, " ,./-");
+        size_t digits = strspn(*p, DIGITS);
+        if (digits == 4) {
+            ret->year = take_digits(p);
+        } else if (digits == 1 || digits == 2) {
+            ret->day = take_digits(p);
+            if (!strncmp(*p, "st", 2) || !strncmp(*p, "nd", 2) || !strncmp(*p, "rd", 2) ||
+                !strncmp(*p, "th", 2))
+                *p += 2;
+        } else {
+            ret->month = take_name(p, months);
+        }
+    }
+    return ret->year && ret->month && ret->day;
+}
+
+static bool take_date(const char **p, struct date *ret)
+{
+    const char *begin = *p;
+    int first = take_digits(p);
+    char mark = **p;
+    int month = strchr("-/.", mark) ? take_after(p, mark) : -1, third = take_after(p, mark);
+    *ret = first > 31 ? (struct date){first, month, third} : (struct date){third, month, first};
+    if (first >= 0 && month >= 0 && third >= 0)
+        return first > 31 || mark == '.';
+    *p = begin;
+    return take_named_date(p, ret);
+}
+
+/* Applies AM or PM, if that follows; moves *p. Returns -1 for an hour that cannot have it. */
+static int take_half_day(const char **p, int hour)
+{
+    bool is_pm = strncasecmp(*p, "PM", 2) == 0;
+    if (!is_pm && strncasecmp(*p, "AM", 2) != 0)
+        return hour;
+    *p += 2 + strspn(*p + 2, " ");
+    return hour < 1 || hour > 12 ? -1 : hour % 12 + (is_pm ? 12 : 0);
+}
+
 /* Spelled anew as RFC 3339, which then says whether there is such a day. */
 static bool read_date(const char *p, int64_t *ret_wall_ms)
 {
     char text[96], zone[8] = "Z";
-    int first = take_digits(&p);
-    char mark = *p;
-    int month = strchr("-/.", mark) ? take_after(&p, mark) : -1, third = take_after(&p, mark);
-    int year = first > 31 ? first : third, day = first > 31 ? third : first;
+    struct date date;
     int hour = 0, minute = 0, second = 0;
-    if (first < 0 || month < 0 || third < 0 || (first <= 31 && mark != '.'))
+    if (!take_date(&p, &date))
         return false;
-    if (*p == ' ' || *p == 'T' || *p == 't') {
-        hour = take_after(&p, *p);
+    /* Web servers' logs have a colon before the time, and Kibana has " @ ". */
+    size_t gap = *p && strchr("Tt:", *p) ? 1 : strspn(p, " ,@");
+    if (gap) {
+        p += gap;
+        hour = take_digits(&p);
         minute = take_after(&p, ':');
         second = *p == ':' ? take_after(&p, ':') : 0;
     }
@@ -373,13 +441,14 @@ static bool read_date(const char *p, int64_t *ret_wall_ms)
     p += *p == '.' ? 1 + strspn(p + 1, DIGITS) : 0;
     int fraction_len = p - fraction > 10 ? 10 : (int)(p - fraction);
     p += strspn(p, " ");
+    hour = take_half_day(&p, hour);
     size_t rest = strlen(p);
     if ((*p == '+' || *p == '-') && (rest == 3 || rest == 5 || (rest == 6 && p[3] == ':')))
         snprintf(zone, sizeof(zone), "%.3s:%.2s", p, rest == 3 ? "00" : p + rest - 2);
-    else if (*p && strcasecmp(p, "Z") != 0 && strcasecmp(p, "UTC") != 0)
+    else if (*p && !is_named(p, "z|utc|gmt"))
         return false;
-    snprintf(text, sizeof(text), "%04d-%02d-%02dT%02d:%02d:%02d%.*s%s", year, month, day, hour,
-             minute, second, fraction_len, fraction, zone);
+    snprintf(text, sizeof(text), "%04d-%02d-%02dT%02d:%02d:%02d%.*s%s", date.year, date.month,
+             date.day, hour, minute, second, fraction_len, fraction, zone);
     return gtm_time_parse(text, ret_wall_ms) == GTM_OK;
 }
 

@@ -64,7 +64,8 @@ bool gtm_csv_amount(struct gtm_csv *csv, const char *field, double *ret,
 /* Whether the field is empty, or says that there is no value: "null", "N/A", "unavailable". */
 bool gtm_csv_is_missing(const char *field);
 /* Unix time, from year-month-day [hour:minute[:second]] with or without an offset (then UTC),
- * day.month.year, or seconds or milliseconds since 1970. Not 01/02/2026, which is two days. */
+ * day.month.year, a date with the month's English name ("2 Mar 2026", "Mar 2, 2026 5:05 PM"), or
+ * seconds or milliseconds since 1970. Not 01/02/2026 or 02-Mar-26, each of which is two days. */
 bool gtm_csv_time(const char *field, int64_t *ret_wall_ms);
 
 #endif

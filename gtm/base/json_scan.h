@@ -2,7 +2,7 @@
  *
  * The strict check that runs before cJSON sees a text: RFC 8259 grammar, UTF-8, depth, duplicate
  * keys, U+0000, numbers. It builds nothing but a list of the integers that a double would round.
- * Only json.c and json_print.c include this.
+ * Only the json*.c files include this.
  */
 #ifndef GTM_BASE_JSON_SCAN_H
 #define GTM_BASE_JSON_SCAN_H

@@ -5,6 +5,7 @@
  * over whatever came out.
  */
 #include "gtm/base/json.h"
+#include "gtm/base/json_span.h"
 #include "gtm/base/mem.h"
 #include "tests/support/must.h"
 
@@ -57,6 +58,24 @@ static bool same(const struct gtm_json *a, const struct gtm_json *b)
     return !a && !b;
 }
 
+/* Reading in spans gives what the tree has. */
+static void check_span(struct gtm_json_span span, const struct gtm_json *value)
+{
+    struct gtm_json *scalar = gtm_json_span_scalar(span);
+    bool nests = gtm_json_type(value) == GTM_JSON_OBJECT || gtm_json_type(value) == GTM_JSON_ARRAY;
+    check(nests ? !scalar : scalar && same(scalar, value));
+    gtm_json_free(scalar);
+    gtm_json_free(gtm_json_span_scalars(span));
+    struct gtm_json_item item = {0};
+    EACH_ITEM(child, value) {
+        check(gtm_json_span_next(span, &item));
+        if (item.key.len && !gtm_json_next(child))
+            check(gtm_json_span_get(span, gtm_json_key(child)).text == item.value.text);
+        check_span(item.value, child);
+    }
+    check(!gtm_json_span_next(span, &item));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gtm_error err = {0};
@@ -72,6 +91,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct gtm_json *read_only = gtm_json_parse_read_only(exact, size, NULL);
     check(!read_only == !json && same(read_only, json));
     gtm_json_free(read_only);
+    struct gtm_json_span span;
+    check((gtm_json_span_open(exact, size, &span, NULL) == 0) == (json != NULL));
+    if (json)
+        check_span(span, json);
     free(exact);
     if (!json) {
         check(err.code < 0 && err.text[0] && err.line > 0 && err.col > 0);

@@ -133,14 +133,44 @@ static void thousands_are_not_guessed(void **state)
 
 static void times_have_one_meaning(void **state)
 {
-    static const char *const same[] = {"2026-03-01 17:05:00",    "2026-03-01T17:05:00.000Z",
-                                       "2026/3/1 17:05",         "01.03.2026 17:05",
-                                       "2026-03-01 18:05 +0100", "2026-03-01 12:05:00-05",
-                                       "2026-03-01 17:05 UTC",   "1772384700",
-                                       "1772384700000"};
-    static const char *const none[] = {
-        "",           "01/03/2026", "46082.71",           "20260301",
-        "2026-02-30", "1.3.26",     "2026-03-01 5:05 PM", "1772384700e99"};
+    static const char *const same[] = {"2026-03-01 17:05:00",
+                                       "2026-03-01T17:05:00.000Z",
+                                       "2026/3/1 17:05",
+                                       "01.03.2026 17:05",
+                                       "2026-03-01 18:05 +0100",
+                                       "2026-03-01 12:05:00-05",
+                                       "2026-03-01 17:05 UTC",
+                                       "1772384700",
+                                       "1772384700000",
+                                       "2026-03-01 5:05 PM",
+                                       "1 Mar 2026 17:05",
+                                       "01-MAR-2026 17:05",
+                                       "1. March 2026, 17:05",
+                                       "Mar 1, 2026 5:05pm",
+                                       "March 1st, 2026 @ 17:05:00.000",
+                                       "2026-Mar-01 17:05",
+                                       "Sun, 01 Mar 2026 17:05:00 GMT",
+                                       "01/Mar/2026:18:05:00 +0100",
+                                       "Mar. 1 2026 12:05 PM -05:00",
+                                       "2 Mar 2026 12:05 AM +07"};
+    static const char *const none[] = {"",
+                                       "01/03/2026",
+                                       "46082.71",
+                                       "20260301",
+                                       "2026-02-30",
+                                       "1.3.26",
+                                       "2026-03-01 17:05 PM",
+                                       "1772384700e99",
+                                       "01-Mar-26",
+                                       "Mar 2026",
+                                       "1 Mar",
+                                       "30 Feb 2026",
+                                       "1 Marz 2026",
+                                       "1 Ma 2026",
+                                       "1 Mar 2026 17:05 EST",
+                                       "1 Mar 2026 17",
+                                       "2026-03-01 0:05 AM",
+                                       "1 2 2026"};
     int64_t ms = 0;
     for (size_t i = 0; i < sizeof(same) / sizeof(same[0]); i++)
         if (!gtm_csv_time(same[i], &ms) || ms != 1772384700000)
@@ -148,6 +178,7 @@ static void times_have_one_meaning(void **state)
     for (size_t i = 0; i < sizeof(none) / sizeof(none[0]); i++)
         if (gtm_csv_time(none[i], &ms))
             fail_msg("%s", none[i]);
+    assert_true(gtm_csv_time("2 Mar 2026", &ms) && ms == 1772409600000);
 }
 
 int main(void)
