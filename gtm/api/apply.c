@@ -261,7 +261,7 @@ static int read_files(struct request *r, const struct gtm_json *files)
             rc = gtm_error_set(&r->err, GTM_EINVAL, "\"text\" must be a text");
     }
     gtm_json_free(named);
-    return rc;
+    return rc ? rc : gtm_manifest_check(r->proposal.files, &r->err);
 }
 
 static void work_apply(void *arg)

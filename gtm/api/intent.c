@@ -7,6 +7,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/scrub.h"
 #include "gtm/config/config.h"
+#include "gtm/coord/store_etcd.h"
 #include "gtm/model/revision/claim.h"
 
 #include <stdio.h>
@@ -32,6 +33,11 @@ struct read_job {
     char **texts;      /* of manifests */
     size_t count, cap;
     uint64_t limit;
+    /* Of one revision. */
+    struct gtm_api_req *req;
+    struct gtm_manifest *manifest;
+    char *data_dir;
+    struct gtm_error damage;
     int64_t cur_rev;
     char cur_sha256[GTM_SHA256_HEX_BYTES];
     struct gtm_intent_status status;
@@ -45,23 +51,23 @@ static void read_fini(void *arg)
     for (size_t i = 0; i < job->count; i++)
         gtm_free(job->texts[i]);
     gtm_free(job->texts);
+    gtm_manifest_free(job->manifest);
+    gtm_free(job->data_dir);
     gtm_free(job->problem);
     gtm_free(job);
 }
 
 static void fill(struct gtm_json *item, const struct gtm_manifest *m)
 {
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < m->files_count; i++)
-        bytes += m->files[i].bytes;
     gtm_json_add_i64(item, "rev", m->rev);
     gtm_json_add_num_if(item, "parent", m->parent, m->parent);
     gtm_json_add_time(item, "time", m->time_ms);
     gtm_json_add_str(item, "who", m->who);
     gtm_json_add_str(item, "reason", m->why);
     gtm_json_add_str(item, "taken_back", m->taken_back);
-    gtm_json_add_i64(item, "bytes", (int64_t)bytes);
-    gtm_json_add_i64(item, "files_count", (int64_t)m->files_count);
+    gtm_json_add_i64(item, "bytes", (int64_t)gtm_manifest_bytes(m));
+    gtm_json_add_i64(item, "files_count",
+                     (int64_t)(m->files_count ? m->files_count : m->listed_count));
     struct gtm_json *summary = m->summary ? gtm_json_copy(m->summary) : gtm_json_object();
     gtm_json_add(item, "summary", gtm_json_without(summary, GTM_CLAIM_KEY));
     if (gtm_claim_of(m))
@@ -82,20 +88,19 @@ static void add_status(struct gtm_json *item, const struct read_job *job)
 static char *build_one(void *arg)
 {
     struct read_job *job = arg;
-    struct gtm_manifest *m = NULL;
-    struct gtm_error err = {0};
+    struct gtm_manifest *m = job->manifest;
     struct gtm_json *item = gtm_json_object();
-    if (job->count && gtm_manifest_parse(job->texts[0], strlen(job->texts[0]), &m, &err) == 0) {
+    if (!job->damage.code)
+        job->damage.code = gtm_intent_disk_list(job->data_dir, m, &job->damage);
+    if (m)
         fill(item, m);
-        gtm_json_add(item, "files", gtm_manifest_files_json(m));
-    } else {
+    else
         gtm_json_add_i64(item, "rev", job->cur_rev);
-        gtm_json_add(item, "files", gtm_json_array());
-        gtm_json_add_str(item, "damage", job->count ? err.text : NULL);
-    }
+    gtm_json_add(item, "files", m ? gtm_manifest_files_json(m) : gtm_json_array());
+    if (!m || job->damage.code)
+        gtm_json_add_str(item, "damage", job->damage.code ? job->damage.text : NULL);
     gtm_json_add_i64(item, "current_rev", job->cur_rev);
     add_status(item, job);
-    gtm_manifest_free(m);
     return gtm_json_take(gtm_api_item_root("IntentRevision", job->revision, item));
 }
 
@@ -152,17 +157,47 @@ static struct read_job *read_new(struct gtm_api_req *req)
     return NULL;
 }
 
+static void on_list(void *arg, int code, const struct gtm_error *err)
+{
+    struct read_job *job = arg;
+    if (code)
+        gtm_error_set(&job->damage, code, "the list of files: %.400s", err->text);
+    gtm_api_build(job->req, true, build_one, read_fini, job);
+}
+
+/* Other large answers wait for this one, so without etcd the list must be on the disk. */
+static int fetch_list(struct read_job *job)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(job->req);
+    const struct gtm_intent_fetch_opts opts = {.loop = d->loop,
+                                               .store = d->store,
+                                               .data_dir = d->now->node->data_dir,
+                                               .manifests = {job->manifest},
+                                               .only_lists = true,
+                                               .done = on_list,
+                                               .arg = job};
+    job->data_dir = gtm_strdup(opts.data_dir);
+    if (!job->data_dir)
+        return GTM_ENOMEM;
+    if (job->manifest && !job->manifest->files_count && gtm_store_etcd_linked_ms(d->store))
+        return gtm_intent_fetch_start(&opts) ? GTM_OK : GTM_ENOMEM;
+    on_list(job, GTM_OK, NULL);
+    return GTM_OK;
+}
+
 static void answer_revision(struct gtm_api_req *req, struct read_job *job, int64_t rev)
 {
     char key[GTM_MANIFEST_KEY_BYTES];
     struct gtm_store_entry entry;
     int rc = gtm_store_get(gtm_api_parts(req)->store, gtm_manifest_key(rev, key), &entry);
+    job->req = req;
     if (rc == GTM_OK)
-        rc = keep_text(job, &entry);
-    if (rc == GTM_OK || rev == 0) {
-        gtm_api_build(req, true, build_one, read_fini, job);
+        job->damage.code =
+            gtm_manifest_parse(entry.value, entry.value_len, &job->manifest, &job->damage);
+    if (rc == GTM_OK || rev == 0)
+        rc = fetch_list(job);
+    if (rc == GTM_OK)
         return;
-    }
     read_fini(job);
     if (rc == GTM_ENOTFOUND)
         gtm_api_problem(req, 404, "notfound", "there is no revision %lld any more", (long long)rev);

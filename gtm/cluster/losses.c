@@ -187,15 +187,15 @@ static const struct losses__pair *manifest_of(const struct gtm_losses *l, int64_
     return find(l, gtm_manifest_key(rev, key));
 }
 
-static int note_chunks(struct gtm_map *chunks, const struct losses__pair *p)
+/* A list is read only if data_dir is given and has it. Otherwise more chunks are written back. */
+static int note_chunks(struct gtm_map *chunks, const struct losses__pair *p, const char *data_dir)
 {
     struct gtm_manifest *manifest = NULL;
     if (!p->there || gtm_manifest_parse(p->there, p->there_len, &manifest, NULL))
         return GTM_OK; /* what it names is not known to be there */
-    int rc = GTM_OK;
-    for (size_t f = 0; f < manifest->files_count && rc == GTM_OK; f++)
-        for (size_t b = 0; b < manifest->files[f].blobs_count && rc == GTM_OK; b++)
-            rc = gtm_map_put(chunks, manifest->files[f].blobs[b].sha256, chunks, NULL);
+    if (data_dir)
+        (void)!gtm_intent_disk_list(data_dir, manifest, NULL);
+    int rc = gtm_manifest_note_blobs(manifest, chunks);
     gtm_manifest_free(manifest);
     return rc;
 }
@@ -221,15 +221,16 @@ static bool keep_intent(struct gtm_losses *l, const struct intent *intent, const
 {
     size_t before = l->keep_count;
     int rc = data_dir && intent->current && intent->grown ? GTM_OK : GTM_ENOTFOUND;
-    for (size_t f = 0; rc == GTM_OK && f < intent->current->files_count; f++) {
-        const struct gtm_manifest_file *file = &intent->current->files[f];
-        for (size_t b = 0; rc == GTM_OK && b < file->blobs_count; b++)
-            if (!gtm_map_get(intent->chunks, file->blobs[b].sha256)) {
-                rc = keep_chunk(l, &file->blobs[b], data_dir);
-                if (rc == GTM_OK)
-                    rc = gtm_map_put(intent->chunks, file->blobs[b].sha256, l, NULL);
-            }
-    }
+    const struct gtm_blob_ref *blob;
+    struct gtm_blob_cursor at = {0};
+    if (rc == GTM_OK)
+        rc = gtm_intent_disk_list(data_dir, intent->current, NULL);
+    while (rc == GTM_OK && (blob = gtm_manifest_next_blob(intent->current, &at)))
+        if (!gtm_map_get(intent->chunks, blob->sha256)) {
+            rc = keep_chunk(l, blob, data_dir);
+            if (rc == GTM_OK)
+                rc = gtm_map_put(intent->chunks, blob->sha256, l, NULL);
+        }
     if (rc == GTM_OK)
         rc = keep(l, intent->manifest->key, intent->manifest->here, intent->manifest->here_len);
     if (rc == GTM_OK)
@@ -286,7 +287,8 @@ static void look_at_intent(struct gtm_losses *l, const char *data_dir)
         intent.current = NULL;
     for (size_t i = 0; i < l->pairs_count && !l->code; i++)
         if (is_manifest(&l->pairs[i]))
-            l->code = note_chunks(intent.chunks, &l->pairs[i]);
+            l->code =
+                note_chunks(intent.chunks, &l->pairs[i], &l->pairs[i] == theirs ? data_dir : NULL);
     for (size_t i = 0; i < l->pairs_count && !l->code; i++)
         if (is_manifest(&l->pairs[i]))
             look_at_revision(l, &intent, &l->pairs[i], data_dir);

@@ -12,6 +12,7 @@
 #include "gtm/config/apply_int.h"
 #include "gtm/coord/audit.h"
 #include "gtm/coord/docs.h"
+#include "gtm/model/level.h"
 #include "gtm/model/revision/claim.h"
 #include "gtm/model/tables/intent_waiting.h"
 #include "replication/store/table.h"
@@ -230,9 +231,7 @@ static void commit(struct apply *a)
     gtm_free(cur);
     gtm_intent_next_write_fini(&next);
     if (rc)
-        fail(a, rc,
-             rc == GTM_ELIMIT ? "too many commits wait, or the list of files is too long"
-                              : gtm_err_text(rc));
+        fail(a, rc, rc == GTM_ELIMIT ? "too many commits wait" : gtm_err_text(rc));
 }
 
 /* --- chunks into the store --- */
@@ -322,6 +321,22 @@ static bool is_allowed(struct apply *a)
     return false;
 }
 
+/* The previous release reads no list in chunks. A node that has come in beside such a revision
+ * serves none anyway, and must not keep the others from changing it. */
+static int check_readers(struct apply *a)
+{
+    char node[GTM_NAME_MAX + 1];
+    if (!a->next->list.blobs_count || (a->base && a->base->list.blobs_count) ||
+        !a->opts.find_older || !a->opts.find_older(a->opts.ctx, node))
+        return GTM_OK;
+    return gtm_error_set(&a->err, GTM_EUNSUPPORTED,
+                         "node %s runs gtm " GTM_PREVIOUS_RELEASE
+                         ", which cannot read a list of %zu files with these names and sizes: "
+                         "nothing was changed; upgrade it, or if it is gone, run gtmctl node "
+                         "forget %s",
+                         node, a->next->files_count, node);
+}
+
 static void compared(void *arg)
 {
     struct apply *a = arg;
@@ -336,12 +351,8 @@ static void compared(void *arg)
     }
     if (!a->code && !is_allowed(a) && !a->want.dry_run)
         a->code = GTM_EBLOCKED;
-    if (!a->code && strlen(a->manifest_text) > GTM_STORE_VALUE_MAX)
-        a->code = gtm_error_set(
-            &a->err, GTM_ELIMIT,
-            "the list of %zu files exceeds the limit of %u KiB for a value in etcd: join small "
-            "zone files, or name those that rarely change by an absolute path",
-            a->next->files_count, GTM_STORE_VALUE_MAX >> 10);
+    if (!a->code && a->sync)
+        a->code = check_readers(a);
     if (a->code || a->want.dry_run || !a->changed) {
         finish(a);
         return;

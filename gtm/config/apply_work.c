@@ -55,11 +55,8 @@ void apply__free(struct apply *a)
 
 static int note_known(struct apply *a, const struct gtm_manifest *manifest)
 {
-    for (size_t i = 0; i < manifest->files_count; i++)
-        for (size_t k = 0; k < manifest->files[i].blobs_count; k++)
-            if (gtm_map_put(a->known, manifest->files[i].blobs[k].sha256, a, NULL) != GTM_OK)
-                return gtm_error_nomem(&a->err);
-    return GTM_OK;
+    return manifest && gtm_manifest_note_blobs(manifest, a->known) ? gtm_error_nomem(&a->err)
+                                                                   : GTM_OK;
 }
 
 static int parse_history(struct apply *a)
@@ -82,7 +79,7 @@ static int parse_history(struct apply *a)
 }
 
 /* The one of that revision; NULL: it is gone, or cannot be read. */
-static const struct gtm_manifest *revision(const struct apply *a, int64_t rev)
+static struct gtm_manifest *revision(const struct apply *a, int64_t rev)
 {
     for (size_t i = 0; i < a->history_count; i++)
         if (a->history[i].manifest && a->history[i].manifest->rev == rev)
@@ -211,12 +208,15 @@ static int settle_files(struct apply *a)
 {
     struct gtm_manifest *m = a->next;
     struct gtm_file_names names = {0};
-    const struct gtm_manifest_file *main = gtm_manifest_find(m, GTM_MANIFEST_MAIN);
+    struct gtm_map *index = gtm_manifest_index(m);
+    if (!index)
+        return gtm_error_nomem(&a->err);
+    const struct gtm_manifest_file *main = gtm_map_get(index, GTM_MANIFEST_MAIN);
     int rc = main ? follow(a, main, false, &names)
                   : gtm_error_set(&a->err, GTM_EINVAL,
                                   "there is no " GTM_MANIFEST_MAIN " among the files");
     for (size_t i = 0; i < names.count && rc == GTM_OK; i++) {
-        const struct gtm_manifest_file *file = gtm_manifest_find(m, names.names[i]);
+        const struct gtm_manifest_file *file = gtm_map_get(index, names.names[i]);
         if (!file)
             rc = gtm_error_set(&a->err, GTM_EINVAL,
                                "'%s' is named in the configuration, but is not among the files",
@@ -224,6 +224,7 @@ static int settle_files(struct apply *a)
         else if (names.zone[i])
             rc = follow(a, file, true, &names);
     }
+    gtm_map_free(index, NULL);
     size_t kept = 0;
     for (size_t i = 0; i < m->files_count && rc == GTM_OK; i++) {
         struct gtm_manifest_file file = m->files[i];
@@ -249,7 +250,9 @@ static int settle_files(struct apply *a)
 void apply__work_write(void *arg)
 {
     struct apply *a = arg;
-    if (a->want.delete_kind)
+    a->code = gtm_intent_disk_list(a->data_dir, a->next, &a->err);
+    gtm_manifest_drop_list(a->next);
+    if (!a->code && a->want.delete_kind)
         a->code = remove_object(a);
     if (!a->code)
         a->code = settle_files(a);
@@ -278,11 +281,11 @@ static void free_side(struct side *side)
     gtm_free(side->files);
 }
 
-static int read_side(struct apply *a, const struct gtm_manifest *manifest, struct side *ret)
+static int read_side(struct apply *a, struct gtm_manifest *manifest, struct side *ret)
 {
-    int rc = GTM_OK;
-    if (!manifest)
-        return rc; /* the first apply: there is nothing before it */
+    int rc = gtm_intent_disk_list(a->data_dir, manifest, &a->err);
+    if (rc || !manifest) /* before the first apply there is none */
+        return rc;
     ret->files = gtm_calloc(manifest->files_count, sizeof(*ret->files));
     ret->view.files = ret->files;
     if (!ret->files)
@@ -351,13 +354,18 @@ static int compare(struct apply *a)
     return rc;
 }
 
+/* Lists are compared by their hashes, so that the history need not be fetched. */
 static bool same_files(const struct gtm_manifest *a, const struct gtm_manifest *b)
 {
-    bool same = a->files_count == b->files_count;
+    if (a->list.blobs_count && b->list.blobs_count)
+        return strcmp(a->list.sha256, b->list.sha256) == 0;
+    struct gtm_map *index = a->files_count == b->files_count ? gtm_manifest_index(b) : NULL;
+    bool same = index != NULL;
     for (size_t i = 0; same && i < a->files_count; i++) {
-        const struct gtm_manifest_file *other = gtm_manifest_find(b, a->files[i].name);
+        const struct gtm_manifest_file *other = gtm_map_get(index, a->files[i].name);
         same = other && strcmp(other->sha256, a->files[i].sha256) == 0;
     }
+    gtm_map_free(index, NULL);
     return same;
 }
 
@@ -394,6 +402,19 @@ static bool has_new_source(const struct apply *a)
            !(gtm_claim_same(now, before, "repository") && gtm_claim_same(now, before, "commit"));
 }
 
+/* For a manifest that is too long for one value. */
+static int print_with_list(struct apply *a)
+{
+    char *text = NULL;
+    int rc = gtm_manifest_make_list(a->next, &text, &a->err);
+    if (rc == GTM_OK)
+        rc = gtm_manifest_walk(&a->next->list, text, a->next->list.bytes, put_chunk, a);
+    gtm_free(text);
+    gtm_free(a->manifest_text);
+    a->manifest_text = rc == GTM_OK ? gtm_manifest_print(a->next) : NULL;
+    return rc;
+}
+
 static int print_manifest(struct apply *a)
 {
     struct gtm_manifest *m = a->next;
@@ -408,31 +429,31 @@ static int print_manifest(struct apply *a)
     gtm_json_free(m->summary);
     m->summary = summary;
     a->manifest_text = summary ? gtm_manifest_print(m) : NULL;
+    int rc = a->manifest_text && strlen(a->manifest_text) > GTM_STORE_VALUE_MAX ? print_with_list(a)
+                                                                                : GTM_OK;
+    if (rc)
+        return rc;
     if (!a->manifest_text || !m->who || (a->want.why && !m->why) ||
         !gtm_sha256_hex(a->manifest_text, strlen(a->manifest_text), a->sha256))
         return gtm_error_nomem(&a->err);
     return GTM_OK;
 }
 
-/* Chunks that no manifest in the store has. */
+/* Chunks that no manifest in the store is known to have. Of the lists, only base's was read. */
 static int list_wants(struct apply *a)
 {
-    size_t count = 0;
-    for (size_t i = 0; i < a->next->files_count; i++)
-        count += a->next->files[i].blobs_count;
-    a->puts = gtm_calloc(count + 1, sizeof(*a->puts));
-    if (!a->puts)
-        return gtm_error_nomem(&a->err);
-    for (size_t i = 0; i < a->next->files_count; i++)
-        for (size_t k = 0; k < a->next->files[i].blobs_count; k++) {
-            const struct gtm_blob_ref *blob = &a->next->files[i].blobs[k];
-            if (gtm_map_get(a->known, blob->sha256))
-                continue;
-            if (gtm_map_put(a->known, blob->sha256, a, NULL) != GTM_OK)
-                return gtm_error_nomem(&a->err);
-            a->puts[a->wants_count++] = *blob;
-        }
-    return GTM_OK;
+    const struct gtm_blob_ref *blob;
+    size_t cap = 0;
+    int rc = note_known(a, a->base);
+    for (struct gtm_blob_cursor at = {0}; !rc && (blob = gtm_manifest_next_blob(a->next, &at));) {
+        if (gtm_map_get(a->known, blob->sha256))
+            continue;
+        if (gtm_map_put(a->known, blob->sha256, a, NULL) ||
+            GTM_GROW(a->puts, cap, a->wants_count + 1))
+            return gtm_error_nomem(&a->err);
+        a->puts[a->wants_count++] = *blob;
+    }
+    return rc;
 }
 
 void apply__work_compare(void *arg)
@@ -441,15 +462,16 @@ void apply__work_compare(void *arg)
     a->code = compare(a);
     if (a->code)
         return;
+    a->mass = gtm_intent_diff_mass(a->diff);
+    a->code = a->mass ? print_manifest(a) : gtm_error_nomem(&a->err);
+    if (a->code)
+        return;
     a->changed = gtm_json_bool(a->diff, "changed", true) || a->base_fails;
     if (a->changed)
         find_again(a);
     a->changed = a->changed || a->begins_or_stops || has_new_source(a) ||
                  (a->overtakes && policy_rollout_runs(&a->last));
-    a->mass = gtm_intent_diff_mass(a->diff);
-    a->code = a->mass ? print_manifest(a) : gtm_error_nomem(&a->err);
-    if (!a->code)
-        a->code = list_wants(a);
+    a->code = list_wants(a);
 }
 
 /* --- chunks for the store --- */

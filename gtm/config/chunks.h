@@ -52,6 +52,7 @@ struct gtm_chunks_collector_opts {
     struct gtm_loop *loop; /* borrowed, as all here */
     const struct gtm_clock *clock;
     struct gtm_store *store;
+    const char *data_dir; /* copied; the lists of long manifests are fetched into it */
     struct gtm_lead lead;
     bool (*whole)(void *ctx); /* the copy is fresh, and nothing is left out of it */
     void *ctx;

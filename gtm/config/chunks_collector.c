@@ -2,9 +2,9 @@
  *
  * Deleting chunks that no revision names. See chunks.h.
  *
- *     manifests copied → parsed by a helper thread → all chunks listed, page by page → deletes,
- * some at a time, each transaction with: this node leads, intent/cur is what it was, the chunk was
- * not written again, and head/chunks moves.
+ *     manifests copied → parsed by a helper thread → their lists fetched and read, if they have any
+ * → all chunks listed, page by page → deletes, some at a time, each transaction with: this node
+ * leads, intent/cur is what it was, the chunk was not written again, and head/chunks moves.
  */
 #include "gtm/config/chunks.h"
 
@@ -12,6 +12,8 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/config/disk.h"
+#include "gtm/config/fetch.h"
 #include "gtm/coord/docs.h"
 #include "gtm/model/revision/manifest.h"
 
@@ -23,6 +25,7 @@
 struct text {
     char *text;
     size_t len;
+    struct gtm_manifest *unread; /* what the text says, until its list has been read; or NULL */
 };
 struct doomed {
     char key[GTM_BLOB_KEY_BYTES];
@@ -32,8 +35,10 @@ struct doomed {
 /* Lives until what it waits for has come, also when the collector is gone. */
 struct pass {
     struct gtm_chunks_collector *collector; /* NULL: nobody waits any more */
+    char *data_dir;
     struct text *manifests;
     size_t manifests_count, manifests_cap;
+    size_t at;                     /* the manifest whose list is being fetched or read */
     int64_t cur_rev, cur_revision; /* revision of the intent; of the key in the store */
     struct gtm_map *named;         /* chunks of all manifests */
     uint64_t named_bytes;
@@ -48,6 +53,7 @@ struct pass {
 
 struct gtm_chunks_collector {
     struct gtm_chunks_collector_opts opts;
+    char *data_dir;
     struct pass *pass;
     uint64_t next_ms; /* monotonic, as all here */
     int64_t mark;     /* revision of a listing at mark_ms; 0 = none yet */
@@ -62,8 +68,11 @@ struct gtm_chunks_collector {
 
 static void pass_free(struct pass *p)
 {
-    for (size_t i = 0; i < p->manifests_count; i++)
+    for (size_t i = 0; i < p->manifests_count; i++) {
         gtm_free(p->manifests[i].text);
+        gtm_manifest_free(p->manifests[i].unread);
+    }
+    gtm_free(p->data_dir);
     gtm_free(p->manifests);
     gtm_map_free(p->named, NULL);
     gtm_free(p->doomed);
@@ -207,6 +216,16 @@ static void list_next(struct pass *p)
 
 /* --- manifests --- */
 
+static void note_named(struct pass *p, const struct gtm_manifest *m)
+{
+    const struct gtm_blob_ref *blob;
+    for (struct gtm_blob_cursor at = {0}; !p->code && (blob = gtm_manifest_next_blob(m, &at));) {
+        if (!gtm_map_get(p->named, blob->sha256))
+            p->named_bytes += blob->bytes;
+        p->code = gtm_map_put(p->named, blob->sha256, p, NULL);
+    }
+}
+
 /* Helper thread. */
 static void work_parse(void *arg)
 {
@@ -216,27 +235,60 @@ static void work_parse(void *arg)
         struct gtm_manifest *m = NULL;
         p->code = gtm_manifest_parse(p->manifests[i].text, p->manifests[i].len, &m, &p->err);
         found = found || (m && m->rev == p->cur_rev);
-        for (size_t f = 0; m && f < m->files_count; f++)
-            for (size_t k = 0; k < m->files[f].blobs_count && !p->code; k++) {
-                const struct gtm_blob_ref *blob = &m->files[f].blobs[k];
-                if (!gtm_map_get(p->named, blob->sha256))
-                    p->named_bytes += blob->bytes;
-                p->code = gtm_map_put(p->named, blob->sha256, p, NULL);
-            }
-        gtm_manifest_free(m);
+        if (m && !m->files_count) {
+            p->manifests[i].unread = m;
+        } else if (m) {
+            note_named(p, m);
+            gtm_manifest_free(m);
+        }
     }
     if (!p->code && !found)
         p->code = gtm_error_set(&p->err, GTM_ENOTFOUND, "the manifest of revision %lld is missing",
                                 (long long)p->cur_rev);
 }
 
+/* Helper thread. */
+static void work_list(void *arg)
+{
+    struct pass *p = arg;
+    struct text *one = &p->manifests[p->at];
+    p->code = gtm_intent_disk_list(p->data_dir, one->unread, &p->err);
+    note_named(p, one->unread);
+    gtm_manifest_free(one->unread);
+    one->unread = NULL;
+}
+
+static void parsed(void *arg);
+
+static void on_fetched(void *arg, int code, const struct gtm_error *err)
+{
+    struct pass *p = arg;
+    if (code || !p->collector)
+        pass_fails(p, code, err);
+    else if (gtm_loop_work(p->collector->opts.loop, work_list, parsed, p))
+        pass_fails(p, GTM_ELIMIT, NULL);
+}
+
+/* Lists are read one at a time, since each may take many megabytes. */
 static void parsed(void *arg)
 {
     struct pass *p = arg;
-    if (p->code || !p->collector)
+    while (p->at < p->manifests_count && !p->manifests[p->at].unread)
+        p->at++;
+    if (p->code || !p->collector) {
         pass_ends(p);
-    else
+    } else if (p->at == p->manifests_count) {
         list_next(p);
+    } else if (!gtm_intent_fetch_start(
+                   &(struct gtm_intent_fetch_opts){.loop = p->collector->opts.loop,
+                                                   .store = p->collector->opts.store,
+                                                   .data_dir = p->data_dir,
+                                                   .manifests = {p->manifests[p->at].unread},
+                                                   .only_lists = true,
+                                                   .done = on_fetched,
+                                                   .arg = p})) {
+        pass_fails(p, GTM_ENOMEM, NULL);
+    }
 }
 
 static int copy_manifest(void *arg, const struct gtm_store_entry *entry)
@@ -246,7 +298,7 @@ static int copy_manifest(void *arg, const struct gtm_store_entry *entry)
     if (rc)
         return rc;
     struct text *one = &p->manifests[p->manifests_count++];
-    *one = (struct text){gtm_strndup(entry->value, entry->value_len), entry->value_len};
+    *one = (struct text){gtm_strndup(entry->value, entry->value_len), entry->value_len, NULL};
     return one->text ? GTM_OK : GTM_ENOMEM;
 }
 
@@ -277,7 +329,8 @@ void gtm_chunks_collector_second(struct gtm_chunks_collector *collector)
         return;
     *p = (struct pass){.collector = c, .named = gtm_map_new(), .from = GTM_BLOB_PREFIX};
     c->pass = p;
-    p->code = p->named ? read_manifests(p, c->opts.store) : GTM_ENOMEM;
+    p->data_dir = gtm_strdup(c->data_dir);
+    p->code = p->named && p->data_dir ? read_manifests(p, c->opts.store) : GTM_ENOMEM;
     if (p->code)
         pass_ends(p);
     else if (gtm_loop_work(c->opts.loop, work_parse, parsed, p))
@@ -294,15 +347,23 @@ bool gtm_chunks_collector_busy(const struct gtm_chunks_collector *collector)
 struct gtm_chunks_collector *gtm_chunks_collector_new(const struct gtm_chunks_collector_opts *opts)
 {
     struct gtm_chunks_collector *c = gtm_calloc(1, sizeof(*c));
-    if (c)
-        c->opts = *opts;
-    return c;
+    if (!c)
+        return NULL;
+    c->opts = *opts;
+    c->data_dir = gtm_strdup(opts->data_dir);
+    if (c->data_dir)
+        return c;
+    gtm_free(c);
+    return NULL;
 }
 
 void gtm_chunks_collector_free(struct gtm_chunks_collector *collector)
 {
-    if (collector && collector->pass)
+    if (!collector)
+        return;
+    if (collector->pass)
         collector->pass->collector = NULL;
+    gtm_free(collector->data_dir);
     gtm_free(collector);
 }
 

@@ -249,6 +249,18 @@ int gtm_intent_disk_file(const char *data_dir, const struct gtm_manifest_file *f
     return rc;
 }
 
+int gtm_intent_disk_list(const char *data_dir, struct gtm_manifest *manifest, struct gtm_error *err)
+{
+    char *text = NULL;
+    if (!manifest || manifest->files_count)
+        return GTM_OK;
+    int rc = gtm_intent_disk_file(data_dir, &manifest->list, &text, err);
+    if (rc == GTM_OK)
+        rc = gtm_manifest_read_list(manifest, text, err);
+    gtm_free(text);
+    return rc;
+}
+
 /* --- folders --- */
 
 char *gtm_intent_disk_folder(const char *data_dir, int64_t rev)
@@ -280,7 +292,7 @@ static int write_files(const char *data_dir, const char *folder,
     int rc = GTM_OK;
     for (size_t i = 0; rc == GTM_OK && i < manifest->files_count; i++)
         rc = write_file(data_dir, folder, &manifest->files[i], err);
-    char *text = rc == GTM_OK ? gtm_manifest_print(manifest) : NULL;
+    char *text = rc == GTM_OK ? gtm_manifest_print_whole(manifest) : NULL;
     char *path = gtm_asprintf("%s/" INTENT__MANIFEST, folder);
     if (rc == GTM_OK)
         rc = text && path ? write_plain(path, text, strlen(text), err) : gtm_error_nomem(err);
@@ -298,11 +310,12 @@ static int write_files(const char *data_dir, const char *folder,
 /* The same revision with the same content is there already, and whole. */
 static bool is_there(const char *folder, const struct gtm_manifest *manifest)
 {
-    char *path = gtm_asprintf("%s/" INTENT__MANIFEST, folder), *want = gtm_manifest_print(manifest);
+    char *path = gtm_asprintf("%s/" INTENT__MANIFEST, folder),
+         *want = gtm_manifest_print_whole(manifest);
     char *text = NULL;
     struct gtm_error err = {0};
     bool there = path && want &&
-                 gtm_fs_read(path, INTENT__MANIFEST_MAX_BYTES, &text, NULL, &err) == GTM_OK &&
+                 gtm_fs_read(path, GTM_MANIFEST_TEXT_MAX, &text, NULL, &err) == GTM_OK &&
                  strcmp(text, want) == 0 && intent__check_files(folder, manifest, &err) == GTM_OK;
     gtm_free(path);
     gtm_free(want);
@@ -352,7 +365,7 @@ static int write_spare(const char *data_dir, const struct gtm_manifest *manifest
                        char **ret_folder, struct gtm_error *err)
 {
     const struct gtm_error why = *err;
-    if (why.code == GTM_ENOTFOUND || why.code == GTM_ECORRUPT)
+    if (why.code == GTM_ENOTFOUND || why.code == GTM_ECORRUPT || !manifest->files_count)
         return why.code;
     const char *spare = gtm_spare_dir(true);
     *err = (struct gtm_error){0};
@@ -361,10 +374,13 @@ static int write_spare(const char *data_dir, const struct gtm_manifest *manifest
     return no_place(&why, err);
 }
 
-int gtm_intent_disk_write(const char *data_dir, const struct gtm_manifest *manifest, bool try,
+int gtm_intent_disk_write(const char *data_dir, struct gtm_manifest *manifest, bool try,
                           char **ret_folder, struct gtm_error *err)
 {
-    int rc = write_in(data_dir, data_dir, manifest, try, ret_folder, err);
+    int rc = gtm_intent_disk_list(data_dir, manifest, err);
+    if (rc)
+        return rc;
+    rc = write_in(data_dir, data_dir, manifest, try, ret_folder, err);
     return rc && try ? write_spare(data_dir, manifest, true, ret_folder, err) : rc;
 }
 

@@ -44,12 +44,15 @@ int gtm_intent_disk_peek(const char *data_dir, const char *sha256, char **ret_te
 /* The whole text of a file from its chunks, new; checks the file's own hash too (GTM_ECORRUPT). */
 int gtm_intent_disk_file(const char *data_dir, const struct gtm_manifest_file *file,
                          char **ret_text, struct gtm_error *err) GTM_MUST_CHECK;
+/* Gives a manifest its files from the chunks of its list, unless it has them or is NULL. */
+int gtm_intent_disk_list(const char *data_dir, struct gtm_manifest *manifest,
+                         struct gtm_error *err) GTM_MUST_CHECK;
 
 /* The folder of a revision, new; NULL: out of memory. */
 char *gtm_intent_disk_folder(const char *data_dir, int64_t rev);
 /* Writes the folder of the manifest's revision unless it is there (with just this manifest, and
- * whole), or (try) a new folder for a proposal. *ret_folder is new. */
-int gtm_intent_disk_write(const char *data_dir, const struct gtm_manifest *manifest, bool try,
+ * whole), or (try) a new folder for a proposal. It reads the list first. *ret_folder is new. */
+int gtm_intent_disk_write(const char *data_dir, struct gtm_manifest *manifest, bool try,
                           char **ret_folder, struct gtm_error *err) GTM_MUST_CHECK;
 /* After that has failed for a revision, with its err: tries the spare folder. A proposal goes there
  * by itself. */

@@ -16,8 +16,6 @@
 #define INTENT__MANIFEST "manifest.json"
 #define INTENT__MARK     ".json" /* behind the name of a folder: the manifest again */
 
-#define INTENT__MANIFEST_MAX_BYTES (16u << 20)
-
 /* The revision that a folder's name ("rev-0000000007") stands for, or that of its mark; 0: none. */
 int64_t intent__rev_of(const char *name);
 /* The manifest of a revision that was in force, from its folder or else from its mark; NULL:

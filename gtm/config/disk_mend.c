@@ -20,8 +20,8 @@ static struct gtm_manifest *read_manifest(const char *data_dir, int64_t rev, con
     char *path = folder ? gtm_asprintf("%s%s", folder, which) : NULL;
     struct gtm_manifest *manifest = NULL;
     size_t len = 0;
-    int rc = path ? gtm_fs_read(path, INTENT__MANIFEST_MAX_BYTES, &text, &len, err)
-                  : gtm_error_nomem(err);
+    int rc =
+        path ? gtm_fs_read(path, GTM_MANIFEST_TEXT_MAX, &text, &len, err) : gtm_error_nomem(err);
     if (rc == GTM_OK && gtm_manifest_parse(text, len, &manifest, err) == GTM_OK &&
         manifest->rev != rev) {
         gtm_manifest_free(manifest);

@@ -58,10 +58,7 @@ void gtm_intent_disk_drop(const char *folder)
 static bool note_blobs(const char *data_dir, int64_t rev, struct gtm_map *used)
 {
     struct gtm_manifest *manifest = intent__manifest(data_dir, rev);
-    bool ok = manifest != NULL;
-    for (size_t i = 0; ok && i < manifest->files_count; i++)
-        for (size_t k = 0; ok && k < manifest->files[i].blobs_count; k++)
-            ok = gtm_map_put(used, manifest->files[i].blobs[k].sha256, used, NULL) == GTM_OK;
+    bool ok = manifest && gtm_manifest_note_blobs(manifest, used) == GTM_OK;
     gtm_manifest_free(manifest);
     return ok;
 }
@@ -130,8 +127,8 @@ static void mark(const char *data_dir, int64_t rev)
     char *from = folder ? gtm_fs_join(folder, INTENT__MANIFEST) : NULL;
     char *to = folder ? gtm_asprintf("%s" INTENT__MARK, folder) : NULL;
     size_t len = 0, old_len = 0;
-    if (from && to && gtm_fs_read(from, INTENT__MANIFEST_MAX_BYTES, &text, &len, NULL) == GTM_OK &&
-        (gtm_fs_read(to, INTENT__MANIFEST_MAX_BYTES, &old, &old_len, NULL) != GTM_OK ||
+    if (from && to && gtm_fs_read(from, GTM_MANIFEST_TEXT_MAX, &text, &len, NULL) == GTM_OK &&
+        (gtm_fs_read(to, GTM_MANIFEST_TEXT_MAX, &old, &old_len, NULL) != GTM_OK ||
          strcmp(old, text) != 0) &&
         gtm_fs_write_atomic(to, text, len, 0600, NULL) != GTM_OK)
         unlink(to); /* it may be of another content under this number */

@@ -24,9 +24,11 @@ struct slot {
 struct gtm_intent_fetch {
     struct gtm_intent_fetch_opts opts;
     char *data_dir;
-    struct gtm_chunks_mark mark; /* when it began */
-    struct gtm_blob_ref *blobs;  /* each once */
-    size_t count, next;          /* blobs before next are on disk, or in slots */
+    struct gtm_chunks_mark mark;    /* when it began */
+    struct gtm_blob_ref *blobs;     /* each once */
+    size_t count, cap, next;        /* blobs before next are on disk, or in slots */
+    struct gtm_map *seen;           /* their hashes */
+    struct gtm_manifest *unread[2]; /* copies of the manifests whose lists are still to be read */
     struct slot slots[WINDOW];
     size_t slots_used, waiting;
     int code;
@@ -40,14 +42,22 @@ static void free_texts(struct gtm_intent_fetch *f)
     f->slots_used = 0;
 }
 
+static void fetch_free(struct gtm_intent_fetch *f)
+{
+    free_texts(f);
+    gtm_manifest_free(f->unread[0]);
+    gtm_manifest_free(f->unread[1]);
+    gtm_map_free(f->seen, NULL);
+    gtm_free(f->blobs);
+    gtm_free(f->data_dir);
+    gtm_free(f);
+}
+
 static void finish(struct gtm_intent_fetch *f)
 {
     if (f->opts.done)
         f->opts.done(f->opts.arg, f->code, &f->err);
-    free_texts(f);
-    gtm_free(f->blobs);
-    gtm_free(f->data_dir);
-    gtm_free(f);
+    fetch_free(f);
 }
 
 static void fail(struct gtm_intent_fetch *f, int code, const char *sha256, const char *why)
@@ -55,6 +65,40 @@ static void fail(struct gtm_intent_fetch *f, int code, const char *sha256, const
     if (f->code)
         return;
     f->code = gtm_error_set(&f->err, code, "blob/%s: %s", sha256, why);
+}
+
+static int take_blobs(struct gtm_intent_fetch *f, const struct gtm_manifest *manifest)
+{
+    const struct gtm_blob_ref *blob;
+    for (struct gtm_blob_cursor at = {0}; (blob = gtm_manifest_next_blob(manifest, &at));) {
+        if (gtm_map_get(f->seen, blob->sha256))
+            continue;
+        if (gtm_map_put(f->seen, blob->sha256, f, NULL) || GTM_GROW(f->blobs, f->cap, f->count + 1))
+            return gtm_error_nomem(&f->err);
+        f->blobs[f->count++] = *blob;
+    }
+    return GTM_OK;
+}
+
+static void find_missing(struct gtm_intent_fetch *f)
+{
+    while (!f->code && f->next < f->count && f->slots_used < WINDOW) {
+        if (!gtm_intent_disk_has(f->data_dir, &f->blobs[f->next]))
+            f->slots[f->slots_used++] = (struct slot){.fetch = f, .blob = f->next};
+        f->next++;
+    }
+}
+
+/* Once the lists are on disk, the chunks of their files are known. */
+static void read_lists(struct gtm_intent_fetch *f)
+{
+    for (size_t i = 0; i < 2 && !f->code; i++) {
+        f->code = gtm_intent_disk_list(f->data_dir, f->unread[i], &f->err);
+        if (!f->code && f->unread[i])
+            f->code = take_blobs(f, f->unread[i]);
+        gtm_manifest_free(f->unread[i]);
+        f->unread[i] = NULL;
+    }
 }
 
 /* Helper thread. */
@@ -77,11 +121,11 @@ static void work(void *arg)
         }
     }
     free_texts(f);
-    while (!f->code && f->next < f->count && f->slots_used < WINDOW) {
-        if (!gtm_intent_disk_has(f->data_dir, &f->blobs[f->next]))
-            f->slots[f->slots_used++] = (struct slot){.fetch = f, .blob = f->next};
-        f->next++;
-    }
+    find_missing(f);
+    if (f->slots_used)
+        return;
+    read_lists(f);
+    find_missing(f);
 }
 
 static void round_begins(struct gtm_intent_fetch *f);
@@ -144,52 +188,25 @@ static void round_begins(struct gtm_intent_fetch *f)
     finish(f);
 }
 
-static int take_blobs(struct gtm_intent_fetch *f, const struct gtm_manifest *manifest,
-                      struct gtm_map *seen)
-{
-    for (size_t i = 0; manifest && i < manifest->files_count; i++)
-        for (size_t k = 0; k < manifest->files[i].blobs_count; k++) {
-            const struct gtm_blob_ref *blob = &manifest->files[i].blobs[k];
-            if (gtm_map_get(seen, blob->sha256))
-                continue;
-            if (gtm_map_put(seen, blob->sha256, f, NULL) != GTM_OK)
-                return GTM_ENOMEM;
-            f->blobs[f->count++] = *blob;
-        }
-    return GTM_OK;
-}
-
-static size_t count_blobs(const struct gtm_manifest *manifest)
-{
-    size_t count = 0;
-    for (size_t i = 0; manifest && i < manifest->files_count; i++)
-        count += manifest->files[i].blobs_count;
-    return count;
-}
-
 struct gtm_intent_fetch *gtm_intent_fetch_start(const struct gtm_intent_fetch_opts *opts)
 {
     struct gtm_intent_fetch *f = gtm_calloc(1, sizeof(*f));
-    struct gtm_map *seen = gtm_map_new();
-    bool ok = f && seen;
-    if (f) {
-        f->opts = *opts;
-        f->mark = gtm_chunks_mark_now(opts->store);
-        f->data_dir = gtm_strdup(opts->data_dir);
-        f->blobs = gtm_calloc(count_blobs(opts->manifests[0]) + count_blobs(opts->manifests[1]) + 1,
-                              sizeof(*f->blobs));
-        ok = ok && f->data_dir && f->blobs && take_blobs(f, opts->manifests[0], seen) == GTM_OK &&
-             take_blobs(f, opts->manifests[1], seen) == GTM_OK &&
-             gtm_loop_work(opts->loop, work, worked, f) == GTM_OK;
+    if (!f)
+        return NULL;
+    f->opts = *opts;
+    f->mark = gtm_chunks_mark_now(opts->store);
+    f->data_dir = gtm_strdup(opts->data_dir);
+    f->seen = gtm_map_new();
+    bool ok = f->data_dir && f->seen;
+    for (size_t i = 0; ok && i < 2; i++) {
+        const struct gtm_manifest *manifest = opts->manifests[i];
+        ok = !manifest || take_blobs(f, manifest) == GTM_OK;
+        if (ok && manifest && !manifest->files_count && !opts->only_lists)
+            ok = (f->unread[i] = gtm_manifest_copy_files(manifest)) != NULL;
     }
-    gtm_map_free(seen, NULL);
-    if (ok)
+    if (ok && gtm_loop_work(opts->loop, work, worked, f) == GTM_OK)
         return f;
-    if (f) {
-        gtm_free(f->blobs);
-        gtm_free(f->data_dir);
-        gtm_free(f);
-    }
+    fetch_free(f);
     return NULL;
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Brings the chunks that manifests name from the store to the node's disk: a few at a time, each
- * checked by its hash on a helper thread. The loop's thread.
+ * checked by its hash on a helper thread. Of a manifest whose list is unread, it brings the list
+ * and the files in it; gtm_intent_disk_list then succeeds. The loop's thread.
  *
  * Failure modes: a chunk that is not there or was changed ends it with its name (GTM_ENOTFOUND,
  * GTM_ECORRUPT); a store that is away with what it says. What came is kept for the next attempt.
@@ -21,6 +22,7 @@ struct gtm_intent_fetch_opts {
     struct gtm_store *store;
     const char *data_dir;                    /* copied */
     const struct gtm_manifest *manifests[2]; /* NULL = none; read during the call only */
+    bool only_lists;                         /* not the files in unread lists */
     struct gtm_chunks *chunks; /* is told of those that came; lives until done, or NULL */
     /* Once, later, unless it is let go before. */
     void (*done)(void *arg, int code, const struct gtm_error *err);

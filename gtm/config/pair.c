@@ -63,19 +63,20 @@ static void drop_files(struct gtm_manifest *manifest, const struct gtm_map *name
     manifest->files_count = kept;
 }
 
-/* Most of a large intent is zone files that did not change. cluster.yaml always stays. */
-static int drop_same(struct gtm_intent_pair *pair)
+/* Most of a large intent is zone files that did not change. cluster.yaml always stays. Nothing is
+ * dropped while a list is unread. */
+static int drop_same(const struct gtm_intent_pair *pair)
 {
     struct gtm_manifest *from = pair->sides[FROM], *to = pair->sides[TO];
-    struct gtm_map *before = gtm_map_new(), *same = gtm_map_new();
+    if (!from || !to)
+        return GTM_OK;
+    struct gtm_map *before = gtm_manifest_index(from), *same = gtm_map_new();
     int rc = before && same ? GTM_OK : GTM_ENOMEM;
-    for (size_t i = 0; i < from->files_count && !rc; i++)
-        rc = gtm_map_put(before, from->files[i].name, from->files[i].sha256, NULL);
     for (size_t i = 0; i < to->files_count && !rc; i++) {
         const struct gtm_manifest_file *file = &to->files[i];
-        const char *sha256 = gtm_map_get(before, file->name);
-        if (sha256 && !strcmp(sha256, file->sha256) && strcmp(file->name, GTM_MANIFEST_MAIN) != 0)
-            rc = gtm_map_put(same, file->name, pair, NULL);
+        const struct gtm_manifest_file *was = gtm_map_get(before, file->name);
+        if (was && !strcmp(was->sha256, file->sha256) && strcmp(file->name, GTM_MANIFEST_MAIN) != 0)
+            rc = gtm_map_put(same, file->name, same, NULL);
     }
     for (int side = FROM; side < SIDES && !rc; side++)
         drop_files(pair->sides[side], same);
@@ -106,7 +107,7 @@ int gtm_intent_pair_open(const struct gtm_intent_pair_opts *opts, struct gtm_int
                            opts->suspect);
     if (!rc && from > 0)
         rc = read_manifest(opts->store, from, &pair->sides[FROM], err);
-    if (!rc && pair->sides[FROM] && pair->sides[TO] && drop_same(pair))
+    if (!rc && drop_same(pair))
         rc = gtm_error_nomem(err);
     if (rc)
         gtm_intent_pair_free(pair);
@@ -167,6 +168,10 @@ struct gtm_json *gtm_intent_pair_diff(const struct gtm_intent_pair *pair, bool c
     struct gtm_intent_text *files[SIDES] = {NULL};
     struct gtm_diff_side sides[SIDES] = {{NULL, 0}, {NULL, 0}};
     int rc = GTM_OK;
+    for (int side = FROM; side < SIDES && !rc; side++)
+        rc = gtm_intent_disk_list(pair->data_dir, pair->sides[side], err);
+    if (!rc && drop_same(pair))
+        rc = gtm_error_nomem(err);
     for (int side = FROM; side < SIDES && !rc; side++) {
         rc = read_texts(pair, side, &files[side], &sides[side].files_count, err);
         sides[side].files = files[side];

@@ -122,7 +122,7 @@ static struct gtm_kept_version version_at(const struct gtm_node *node, const cha
     size_t len = 0;
     if (!node->has_etcd && gtm_fs_read(path, GTM_YAML_MAX_BYTES, &text, &len, NULL) == GTM_OK)
         version = version_of_text(text, len);
-    if (file && gtm_fs_read(file, INTENT__MANIFEST_MAX_BYTES, &text, &len, NULL) == GTM_OK) {
+    if (file && gtm_fs_read(file, GTM_MANIFEST_TEXT_MAX, &text, &len, NULL) == GTM_OK) {
         version = version_of_manifest(text, len);
         version.rev = gtm_intent_disk_rev(node->data_dir, path);
     }

@@ -39,7 +39,7 @@ static int read_marks(void *level, const struct gtm_store_entry *cur)
 unsigned gtm_revision_level(const struct gtm_node *node, const char *path)
 {
     char *folder = gtm_fs_dirname(path);
-    struct gtm_json *manifest = read_json(folder, INTENT__MANIFEST, INTENT__MANIFEST_MAX_BYTES);
+    struct gtm_json *manifest = read_json(folder, INTENT__MANIFEST, GTM_MANIFEST_TEXT_MAX);
     int stated = gtm_manifest_stated_level(manifest);
     gtm_json_free(manifest);
     gtm_free(folder);
@@ -55,7 +55,7 @@ void gtm_revision_level_save(const char *path, unsigned level)
 {
     char *folder = gtm_fs_dirname(path), *text = NULL;
     char *file = folder ? gtm_fs_join(folder, INTENT__MANIFEST) : NULL;
-    struct gtm_json *manifest = read_json(folder, INTENT__MANIFEST, INTENT__MANIFEST_MAX_BYTES);
+    struct gtm_json *manifest = read_json(folder, INTENT__MANIFEST, GTM_MANIFEST_TEXT_MAX);
     struct gtm_error err = {0};
     if (file && manifest && gtm_manifest_stated_level(manifest) < 0) {
         gtm_json_add_i64(manifest, "level", level);

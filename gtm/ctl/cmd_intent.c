@@ -144,7 +144,11 @@ int ctl_export(struct ctl *ctl)
     int rc = ctl_get(ctl, path, &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
     const struct gtm_json *files = gtm_json_get(item, "files");
-    if (rc == CTL_OK && gtm_json_count(files) == 0) {
+    const char *damage = gtm_json_str(item, "damage", NULL);
+    if (rc == CTL_OK && damage != NULL) {
+        rc = ctl_fail(CTL_FAILED, "revision %" PRId64 ": %s; try another node",
+                      gtm_json_i64(item, "rev", 0), damage);
+    } else if (rc == CTL_OK && gtm_json_count(files) == 0) {
         rc = ctl_fail(CTL_NOT_FOUND, "no configuration has been applied yet");
     } else if (rc == CTL_OK &&
                (manifest == NULL || gtm_manifest_files_parse(manifest, files, &err) != GTM_OK)) {

@@ -32,81 +32,84 @@ static bool must_clean(const char *text, size_t len)
 }
 
 /* Takes text. */
-static int add(struct ctl_intent_files *files, const char *name, char *text, size_t len)
+static int add(struct ctl_intent_files *files, const char *name, char *text, size_t len,
+               struct gtm_error *err)
 {
-    struct gtm_error err = {0};
-    if (must_clean(text, len) && gtm_text_clean(&text, &len, &err) != GTM_OK) {
-        snprintf(err.file, sizeof(err.file), "%s", name);
-        gtm_free(text);
-        return ctl_fail_with(CTL_FAILED, &err);
-    }
-    void *texts = files->texts;
-    int rc = gtm_grow(&texts, &files->texts_cap, files->manifest->files_count + 1,
-                      sizeof(*files->texts));
-    files->texts = texts;
-    if (rc != GTM_OK) {
-        gtm_free(text);
-        return ctl_out_of_memory();
-    }
     size_t at = files->manifest->files_count;
-    rc = gtm_manifest_add(files->manifest, name, text, len, &err);
+    int rc = must_clean(text, len) ? gtm_text_clean(&text, &len, err) : GTM_OK;
+    if (rc != GTM_OK)
+        snprintf(err->file, sizeof(err->file), "%s", name);
+    else if (GTM_GROW(files->texts, files->texts_cap, at + 1) != GTM_OK)
+        rc = gtm_error_nomem(err);
+    else
+        rc = gtm_manifest_add(files->manifest, name, text, len, err);
     if (files->manifest->files_count > at)
         files->texts[at] = text;
     else
         gtm_free(text);
-    return rc == GTM_OK ? CTL_OK : ctl_fail_with(CTL_FAILED, &err);
+    return rc;
 }
 
-static int add_named(struct ctl_intent_files *files, const char *name)
+static int add_named(struct ctl_intent_files *files, const char *name, struct gtm_error *err)
 {
-    struct gtm_error err = {0};
     char *path = gtm_fs_join(files->dir, name), *text = NULL;
     size_t len = 0;
     if (path == NULL)
-        return ctl_out_of_memory();
-    int rc = gtm_fs_read(path, GTM_MANIFEST_FILE_MAX, &text, &len, &err);
+        return gtm_error_nomem(err);
+    int rc = gtm_fs_read(path, GTM_MANIFEST_FILE_MAX, &text, &len, err);
     gtm_free(path);
-    return rc == GTM_OK ? add(files, name, text, len) : ctl_fail_with(CTL_FAILED, &err);
+    return rc == GTM_OK ? add(files, name, text, len, err) : rc;
 }
 
-static int read_main(struct ctl_intent_files *files, const char *path)
+static int add_main(struct ctl_intent_files *files, const char *path, char *input, size_t len,
+                    struct gtm_error *err)
 {
-    struct gtm_error err = {0};
-    char *text = NULL;
-    size_t len = 0;
-    bool input = strcmp(path, "-") == 0;
-    files->dir = input ? gtm_strdup(".") : gtm_fs_dirname(path);
+    char *text = input;
+    files->dir = input != NULL ? gtm_strdup(".") : gtm_fs_dirname(path);
     files->manifest = gtm_manifest_new();
-    if (files->dir == NULL || files->manifest == NULL)
-        return ctl_out_of_memory();
-    if (input)
-        text = ctl_read_stdin(&len);
-    else if (gtm_fs_read(path, GTM_MANIFEST_FILE_MAX, &text, &len, &err) != GTM_OK)
-        return ctl_fail_with(CTL_FAILED, &err);
-    return text != NULL ? add(files, GTM_MANIFEST_MAIN, text, len) : CTL_FAILED;
+    if (files->dir == NULL || files->manifest == NULL) {
+        gtm_free(input);
+        gtm_error_nomem(err);
+        return GTM_ENOMEM;
+    }
+    int rc = input != NULL ? GTM_OK : gtm_fs_read(path, GTM_MANIFEST_FILE_MAX, &text, &len, err);
+    return rc == GTM_OK ? add(files, GTM_MANIFEST_MAIN, text, len, err) : rc;
+}
+
+int ctl_files_collect(struct ctl_intent_files *files, const char *path, char *input, size_t len,
+                      struct gtm_error *err)
+{
+    struct gtm_file_names names = {0};
+    uint64_t bytes = 0;
+    *files = (struct ctl_intent_files){0};
+    int rc = add_main(files, path, input, len, err);
+    if (rc == GTM_OK)
+        rc = gtm_file_names_main(&names, files->texts[0], files->manifest->files[0].bytes, err);
+    for (size_t i = 0; i < names.count && rc == GTM_OK && bytes <= GTM_MANIFEST_BYTES_MAX; i++) {
+        rc = add_named(files, names.names[i], err);
+        if (rc != GTM_OK)
+            break;
+        const struct gtm_manifest_file *file = &files->manifest->files[i + 1];
+        bytes += file->bytes;
+        if (names.zone[i])
+            rc = gtm_file_names_zone(&names, file->name, files->texts[i + 1], file->bytes, err);
+    }
+    files->local = names.local;
+    gtm_file_names_fini(&names);
+    return rc == GTM_OK ? gtm_manifest_check(files->manifest, err) : rc;
 }
 
 int ctl_files_read(struct ctl_intent_files *files, const char *path)
 {
-    struct gtm_file_names names = {0};
     struct gtm_error err = {0};
+    char *input = NULL;
+    size_t len = 0;
     *files = (struct ctl_intent_files){0};
-    int rc = read_main(files, path);
-    if (rc == CTL_OK && gtm_file_names_main(&names, files->texts[0],
-                                            files->manifest->files[0].bytes, &err) != GTM_OK)
-        rc = ctl_fail_with(CTL_FAILED, &err);
-    for (size_t i = 0; i < names.count && rc == CTL_OK; i++) {
-        rc = add_named(files, names.names[i]);
-        if (rc != CTL_OK || !names.zone[i])
-            continue;
-        const struct gtm_manifest_file *file = &files->manifest->files[i + 1];
-        if (gtm_file_names_zone(&names, file->name, files->texts[i + 1], file->bytes, &err) !=
-            GTM_OK)
-            rc = ctl_fail_with(CTL_FAILED, &err);
-    }
-    files->local = names.local;
-    gtm_file_names_fini(&names);
-    return rc;
+    if (strcmp(path, "-") == 0 && (input = ctl_read_stdin(&len)) == NULL)
+        return CTL_FAILED;
+    return ctl_files_collect(files, path, input, len, &err) == GTM_OK
+               ? CTL_OK
+               : ctl_fail_with(CTL_FAILED, &err);
 }
 
 void ctl_files_fini(struct ctl_intent_files *files)
@@ -188,10 +191,7 @@ static int find_there(struct upload *u)
     struct gtm_error err = {0};
     if (rc == CTL_OK && manifest != NULL && gtm_json_count(files) > 0 &&
         gtm_manifest_files_parse(manifest, files, &err) == GTM_OK)
-        for (size_t i = 0; i < manifest->files_count; i++)
-            for (size_t k = 0; k < manifest->files[i].blobs_count; k++)
-                if (gtm_map_put(u->there, manifest->files[i].blobs[k].sha256, u, NULL) != GTM_OK)
-                    break; /* then it is sent once more */
+        (void)!gtm_manifest_note_blobs(manifest, u->there); /* else they are sent once more */
     gtm_manifest_free(manifest);
     gtm_json_free(root);
     return rc;
@@ -228,10 +228,7 @@ static int send_chunks(struct ctl *ctl, const struct ctl_intent_files *files)
 int ctl_files_upload(struct ctl *ctl, const struct ctl_intent_files *files,
                      struct gtm_json **ret_list)
 {
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < files->manifest->files_count; i++)
-        bytes += files->manifest->files[i].bytes;
-    if (bytes > WHOLE_MAX_BYTES) {
+    if (gtm_manifest_bytes(files->manifest) > WHOLE_MAX_BYTES) {
         int rc = send_chunks(ctl, files);
         *ret_list = rc == CTL_OK ? gtm_manifest_files_json(files->manifest) : NULL;
         return rc;

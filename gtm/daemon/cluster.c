@@ -173,6 +173,7 @@ int gtmd__start_cluster(struct gtmd *d)
         &(struct gtm_chunks_collector_opts){.loop = d->loop,
                                             .clock = d->clock,
                                             .store = d->store,
+                                            .data_dir = d->now.node->data_dir,
                                             .lead = gtm_cluster_lead(d->cluster),
                                             .whole = copy_whole,
                                             .ctx = d});

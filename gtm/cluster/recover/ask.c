@@ -148,6 +148,8 @@ void recover__ask_all(struct recover__run *run)
 /* --- chunks --- */
 
 static void next_chunk(struct recover__run *run);
+static void read_disk(void *arg);
+static void disk_read(void *arg);
 
 static void on_chunk(void *arg, const struct gtm_http_result *result)
 {
@@ -182,7 +184,15 @@ static void next_chunk(struct recover__run *run)
             get(&run->nodes[i], path, ask, &(struct gtm_error){0}))
             return;
     }
-    recover__fetched(run);
+    if (!gtm_content_read_lists(run->content)) {
+        recover__fetched(run);
+        return;
+    }
+    /* Most files of a list that another node gave are on this disk too. */
+    int rc = gtm_loop_work_sure(run->recover->host->loop, read_disk, disk_read, run);
+    run->away = !rc;
+    if (rc)
+        recover__fail(run, rc, "the files of the configuration: %s", gtm_err_text(rc));
 }
 
 static void read_disk(void *arg)

@@ -4,6 +4,7 @@
  */
 #include "gtm/cluster/recover/content_int.h"
 
+#include "gtm/base/buf.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/config.h"
@@ -20,9 +21,10 @@ struct gtm_content *gtm_content_new(const struct gtm_map *in_etcd)
         return NULL;
     content->in_etcd = in_etcd;
     content->chunks = gtm_map_new();
-    if (content->chunks)
+    content->of_lists = gtm_map_new();
+    if (content->chunks && content->of_lists)
         return content;
-    gtm_free(content);
+    gtm_content_free(content);
     return NULL;
 }
 
@@ -36,6 +38,9 @@ void gtm_content_free(struct gtm_content *content)
     }
     gtm_free(content->entries);
     gtm_map_free(content->chunks, gtm_free);
+    for (size_t i = 0; i < content->revisions_count; i++)
+        gtm_manifest_free(content->revisions[i]);
+    gtm_map_free(content->of_lists, NULL);
     gtm_free(content->wanted);
     gtm_free(content);
 }
@@ -107,20 +112,57 @@ const struct gtm_store_card *gtm_content_card(const struct gtm_content *content)
 
 /* --- chunks --- */
 
-static int want_chunks(struct gtm_content *content, const struct gtm_store_entry *entry,
-                       struct gtm_error *err)
+static int add_revision(struct gtm_content *content, const struct gtm_store_entry *entry,
+                        struct gtm_error *err)
 {
     struct gtm_manifest *manifest = NULL;
     int rc = gtm_manifest_parse(entry->value, entry->value_len, &manifest, err);
-    for (size_t f = 0; rc == GTM_OK && f < manifest->files_count; f++) {
-        const struct gtm_manifest_file *file = &manifest->files[f];
-        rc = GTM_GROW(content->wanted, content->wanted_cap,
-                      content->wanted_count + file->blobs_count + 1);
-        for (size_t b = 0; rc == GTM_OK && b < file->blobs_count; b++)
-            content->wanted[content->wanted_count++] = file->blobs[b];
+    if (rc)
+        return rc;
+    content->revisions[content->revisions_count++] = manifest;
+    return manifest->files_count ? GTM_OK : gtm_manifest_note_blobs(manifest, content->of_lists);
+}
+
+static int want_chunks(struct gtm_content *content)
+{
+    const struct gtm_blob_ref *blob;
+    content->wanted_count = 0;
+    for (size_t i = 0; i < content->revisions_count; i++) {
+        struct gtm_blob_cursor at = {0};
+        while ((blob = gtm_manifest_next_blob(content->revisions[i], &at))) {
+            if (GTM_GROW(content->wanted, content->wanted_cap, content->wanted_count + 1))
+                return GTM_ENOMEM;
+            content->wanted[content->wanted_count++] = *blob;
+        }
+        if (i == 0)
+            content->wanted_in_force = content->wanted_count;
     }
-    gtm_manifest_free(manifest);
+    return GTM_OK;
+}
+
+int content__read_list(const struct gtm_content *content, struct gtm_manifest *manifest)
+{
+    struct gtm_buf text = {0};
+    if (manifest->files_count)
+        return GTM_OK;
+    for (size_t i = 0; i < manifest->list.blobs_count; i++) {
+        const char *chunk = gtm_map_get(content->chunks, manifest->list.blobs[i].sha256);
+        gtm_buf_addf(&text, "%s", chunk ? chunk : "");
+    }
+    int rc = text.failed                        ? GTM_ENOMEM
+             : text.len != manifest->list.bytes ? GTM_ENOTFOUND
+                                                : gtm_manifest_read_list(manifest, text.data, NULL);
+    gtm_buf_fini(&text);
     return rc;
+}
+
+bool gtm_content_read_lists(struct gtm_content *content)
+{
+    bool has_read = false;
+    for (size_t i = 0; i < content->revisions_count; i++)
+        if (!content->revisions[i]->files_count)
+            has_read |= content__read_list(content, content->revisions[i]) == GTM_OK;
+    return has_read && want_chunks(content) == GTM_OK; /* otherwise they count as missing */
 }
 
 /* NULL: it is not there, or not the one that intent/cur means. */
@@ -149,17 +191,16 @@ int gtm_content_check(struct gtm_content *content, const struct gtm_store_card *
         return gtm_error_set(err, GTM_ECORRUPT,
                              "it lacks the manifest of revision %" PRId64 " of the configuration",
                              content->card.intent);
-    int rc = want_chunks(content, in_force, err);
-    content->wanted_in_force = content->wanted_count;
+    int rc = add_revision(content, in_force, err);
     const struct gtm_store_entry *older = in_force;
     for (unsigned n = 1; !rc && n < GTM_CONTENT_HISTORY && older > content->entries; n++) {
         older--;
         if (strncmp(older->key, GTM_INTENT_REV_PREFIX, strlen(GTM_INTENT_REV_PREFIX)) != 0)
             break;
-        if (want_chunks(content, older, NULL) == GTM_ENOMEM) /* else it is only left out */
+        if (add_revision(content, older, NULL) == GTM_ENOMEM) /* else it is only left out */
             rc = GTM_ENOMEM;
     }
-    return rc;
+    return rc ? rc : want_chunks(content);
 }
 
 bool content__has_chunk(const struct gtm_content *content, const char *sha256)
@@ -168,10 +209,16 @@ bool content__has_chunk(const struct gtm_content *content, const char *sha256)
            (content->in_etcd && gtm_map_get(content->in_etcd, sha256));
 }
 
+static bool lacks(const struct gtm_content *content, const char *sha256)
+{
+    return gtm_map_get(content->of_lists, sha256) ? !gtm_map_get(content->chunks, sha256)
+                                                  : !content__has_chunk(content, sha256);
+}
+
 const struct gtm_blob_ref *gtm_content_wants(const struct gtm_content *content, size_t *at,
                                              bool *ret_in_force)
 {
-    while (*at < content->wanted_count && content__has_chunk(content, content->wanted[*at].sha256))
+    while (*at < content->wanted_count && !lacks(content, content->wanted[*at].sha256))
         ++*at;
     *ret_in_force = *at < content->wanted_in_force;
     return *at < content->wanted_count ? &content->wanted[*at] : NULL;
@@ -196,11 +243,10 @@ int gtm_content_chunk(struct gtm_content *content, const struct gtm_blob_ref *bl
         return GTM_ENOMEM;
     if (len != blob->bytes || strcmp(sha256, blob->sha256) != 0 || !gtm_store_value_ok(text, len))
         return GTM_ECORRUPT;
-    return content__has_chunk(content, sha256) ? GTM_OK
-                                               : put_chunk(content, blob, gtm_strndup(text, len));
+    return lacks(content, sha256) ? put_chunk(content, blob, gtm_strndup(text, len)) : GTM_OK;
 }
 
-int gtm_content_read_disk(struct gtm_content *content, const char *data_dir)
+static int read_wanted(struct gtm_content *content, const char *data_dir)
 {
     const struct gtm_blob_ref *blob;
     bool in_force;
@@ -211,6 +257,12 @@ int gtm_content_read_disk(struct gtm_content *content, const char *data_dir)
             rc = put_chunk(content, blob, text);
     }
     return rc;
+}
+
+int gtm_content_read_disk(struct gtm_content *content, const char *data_dir)
+{
+    int rc = read_wanted(content, data_dir);
+    return !rc && gtm_content_read_lists(content) ? read_wanted(content, data_dir) : rc;
 }
 
 const struct gtm_store_entry *gtm_content_entries(const struct gtm_content *content,

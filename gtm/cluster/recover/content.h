@@ -17,7 +17,7 @@
 #include "gtm/model/audit.h"
 #include "gtm/model/revision/manifest.h"
 
-#define GTM_CONTENT_BYTES_MAX (1u << 30) /* keys, values and chunks */
+#define GTM_CONTENT_BYTES_MAX (2u << 30) /* keys, values and chunks: etcd's default quota */
 #define GTM_CONTENT_KEYS_MAX  1200000u
 #define GTM_CONTENT_HISTORY   8 /* revisions whose chunks are looked for in data_dir */
 
@@ -39,12 +39,15 @@ int gtm_content_check(struct gtm_content *content, const struct gtm_store_card *
 const struct gtm_store_card *gtm_content_card(const struct gtm_content *content);
 
 /* A chunk that is not had yet, from the place *at on (0 at first), those of the revision in force
- * first; NULL: there is none. Valid until the content is freed. */
+ * first; NULL: there is none. Valid until a list is read. */
 const struct gtm_blob_ref *gtm_content_wants(const struct gtm_content *content, size_t *at,
                                              bool *ret_in_force);
 /* GTM_ECORRUPT: it has not that hash. GTM_ELIMIT, GTM_ENOMEM. */
 int gtm_content_chunk(struct gtm_content *content, const struct gtm_blob_ref *blob,
                       const char *text, size_t len) GTM_MUST_CHECK;
+/* Reads the lists of files whose chunks have come. True: there was one, so it wants the chunks of
+ * its files too, and places begin at 0 again. */
+bool gtm_content_read_lists(struct gtm_content *content);
 /* Takes all that it wants and data_dir has. Blocks. */
 int gtm_content_read_disk(struct gtm_content *content, const char *data_dir) GTM_MUST_CHECK;
 

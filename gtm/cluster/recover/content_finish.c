@@ -66,15 +66,21 @@ static struct gtm_json *object_of(const struct gtm_content *content, const char 
 
 /* --- the intent --- */
 
-/* GTM_ENOTFOUND: not all. */
+/* GTM_ENOTFOUND: not all. An older revision whose list only etcd has is judged by that list, which
+ * was written after the files. */
 static int has_chunks(const struct gtm_content *content, const struct gtm_store_entry *entry)
 {
     struct gtm_manifest *manifest = NULL;
+    const struct gtm_blob_ref *blob;
     int rc = gtm_manifest_parse(entry->value, entry->value_len, &manifest, NULL);
-    for (size_t f = 0; !rc && f < manifest->files_count; f++)
-        for (size_t b = 0; !rc && b < manifest->files[f].blobs_count; b++)
-            if (!content__has_chunk(content, manifest->files[f].blobs[b].sha256))
-                rc = GTM_ENOTFOUND;
+    if (rc == GTM_OK) {
+        rc = content__read_list(content, manifest);
+        if (rc == GTM_ENOTFOUND && manifest->rev != content->card.intent)
+            rc = GTM_OK;
+    }
+    for (struct gtm_blob_cursor at = {0}; !rc && (blob = gtm_manifest_next_blob(manifest, &at));)
+        if (!content__has_chunk(content, blob->sha256))
+            rc = GTM_ENOTFOUND;
     gtm_manifest_free(manifest);
     return rc && rc != GTM_ENOMEM ? GTM_ENOTFOUND : rc;
 }

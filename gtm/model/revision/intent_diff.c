@@ -400,31 +400,38 @@ static void add_file(struct gtm_json *files, const struct gtm_intent_text *then,
         gtm__diff_hunks(file, then, now, room);
 }
 
-/* Files by both lists; true when any text differs. */
-static bool add_files(struct gtm_json *root, const struct gtm_diff_side *before,
-                      const struct gtm_diff_side *after, size_t most, size_t *room)
+/* Files by both lists; "changed" says whether any text differs. GTM_ENOMEM. */
+static int add_files(struct gtm_json *root, const struct gtm_diff_side *before,
+                     const struct gtm_diff_side *after, size_t most, size_t *room)
 {
+    struct gtm_map *gone = gtm_map_new(); /* the files before, less those that were met after */
+    int rc = gone ? GTM_OK : GTM_ENOMEM;
+    for (size_t i = 0; i < before->files_count && !rc; i++)
+        rc = gtm_map_put(gone, before->files[i].name, (void *)(uintptr_t)&before->files[i], NULL);
     const struct gtm_intent_text *was = find(before, GTM_MANIFEST_MAIN);
     const struct gtm_intent_text *is = find(after, GTM_MANIFEST_MAIN);
     bool any = texts_differ(was, is);
     struct gtm_json *files = gtm_json_add_array(root, "files");
     if (any && is && room)
         add_file(files, was, is, most, room);
-    for (size_t i = 0; i < after->files_count; i++) {
-        const struct gtm_intent_text *now = &after->files[i], *then = find(before, now->name);
+    for (size_t i = 0; i < after->files_count && !rc; i++) {
+        const struct gtm_intent_text *now = &after->files[i];
+        const struct gtm_intent_text *then = gtm_map_remove(gone, now->name);
         if (strcmp(now->name, GTM_MANIFEST_MAIN) == 0 || !texts_differ(then, now))
             continue;
         any = true;
         add_file(files, then, now, most, room);
     }
-    for (size_t i = 0; i < before->files_count; i++) {
+    for (size_t i = 0; i < before->files_count && !rc; i++) {
         if (strcmp(before->files[i].name, GTM_MANIFEST_MAIN) == 0 ||
-            find(after, before->files[i].name))
+            !gtm_map_get(gone, before->files[i].name))
             continue;
         any = true;
         add_file(files, &before->files[i], NULL, most, room);
     }
-    return any;
+    gtm_map_free(gone, NULL);
+    gtm_json_add_bool(root, "changed", any);
+    return rc;
 }
 
 static struct gtm_json *diff_of(const struct gtm_diff_side *before,
@@ -453,8 +460,8 @@ static struct gtm_json *diff_of(const struct gtm_diff_side *before,
         gtm_json_add_i64(endpoints, "removed", w->endpoints_gone);
         gtm_json_add(root, "objects", w->objects);
         gtm_json_add_i64(root, "objects_more", (int64_t)w->more);
-        gtm_json_add_bool(root, "changed",
-                          add_files(root, before, after, most ? most : GTM_DIFF_LINES_MAX, room));
+        if (add_files(root, before, after, most ? most : GTM_DIFF_LINES_MAX, room))
+            rc = gtm_error_nomem(err);
     }
     gtm__objects_fini(&then);
     gtm__objects_fini(&now);

@@ -59,7 +59,11 @@ static int add(struct gtm_file_names *names, const char *dir, int dir_len, const
         return gtm_error_nomem(err);
     }
     int rc = GTM_OK;
-    if (!gtm_manifest_name_ok(name) || strcmp(name, GTM_MANIFEST_MAIN) == 0)
+    if (strlen(name) > GTM_MANIFEST_NAME_MAX)
+        rc = gtm_error_set(err, GTM_EINVAL,
+                           "the path '%.60s...' has %zu bytes; at most %u are allowed: shorten it",
+                           name, strlen(name), GTM_MANIFEST_NAME_MAX);
+    else if (!gtm_manifest_name_ok(name) || strcmp(name, GTM_MANIFEST_MAIN) == 0)
         rc = gtm_error_set(err, GTM_EINVAL,
                            "'%.200s' cannot travel: only files below the folder of cluster.yaml "
                            "can; an absolute path names a file that every node has by itself",

@@ -4,6 +4,7 @@
  */
 #include "gtm/model/revision/manifest.h"
 
+#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
 
@@ -12,6 +13,9 @@
 
 /* One place in so many is where a cut may follow. */
 #define CUT_BITS 16
+
+static_assert(GTM_MANIFEST_BLOBS_MAX >=
+              GTM_MANIFEST_FILES_MAX + GTM_MANIFEST_BYTES_MAX / GTM_BLOB_MIN_BYTES);
 
 /* --- where to cut --- */
 
@@ -77,6 +81,7 @@ void gtm_manifest_free(struct gtm_manifest *manifest)
         gtm_free(manifest->files[i].blobs);
     }
     gtm_free(manifest->files);
+    gtm_manifest_drop_list(manifest);
     gtm_free(manifest->who);
     gtm_free(manifest->why);
     gtm_free(manifest->taken_back);
@@ -104,13 +109,59 @@ bool gtm_manifest_name_ok(const char *name)
     return true;
 }
 
-const struct gtm_manifest_file *gtm_manifest_find(const struct gtm_manifest *manifest,
-                                                  const char *name)
+const struct gtm_blob_ref *gtm_manifest_next_blob(const struct gtm_manifest *manifest,
+                                                  struct gtm_blob_cursor *at)
 {
-    for (size_t i = 0; i < manifest->files_count; i++)
-        if (strcmp(manifest->files[i].name, name) == 0)
-            return &manifest->files[i];
+    for (; at->file <= manifest->files_count; at->file++, at->blob = 0) {
+        const struct gtm_manifest_file *file =
+            at->file < manifest->files_count ? &manifest->files[at->file] : &manifest->list;
+        if (at->blob < file->blobs_count)
+            return &file->blobs[at->blob++];
+    }
     return NULL;
+}
+
+int gtm_manifest_note_blobs(const struct gtm_manifest *manifest, struct gtm_map *set)
+{
+    const struct gtm_blob_ref *blob;
+    int rc = GTM_OK;
+    for (struct gtm_blob_cursor at = {0}; !rc && (blob = gtm_manifest_next_blob(manifest, &at));)
+        rc = gtm_map_put(set, blob->sha256, set, NULL);
+    return rc;
+}
+
+struct gtm_map *gtm_manifest_index(const struct gtm_manifest *manifest)
+{
+    struct gtm_map *index = gtm_map_new();
+    for (size_t i = 0; index && i < manifest->files_count; i++)
+        if (gtm_map_put(index, manifest->files[i].name, &manifest->files[i], NULL) != GTM_OK) {
+            gtm_map_free(index, NULL);
+            return NULL;
+        }
+    return index;
+}
+
+uint64_t gtm_manifest_bytes(const struct gtm_manifest *manifest)
+{
+    uint64_t bytes = manifest->files_count ? 0 : manifest->listed_bytes;
+    for (size_t i = 0; i < manifest->files_count; i++)
+        bytes += manifest->files[i].bytes;
+    return bytes;
+}
+
+int gtm_manifest_check(const struct gtm_manifest *manifest, struct gtm_error *err)
+{
+    struct gtm_map *index = gtm_manifest_index(manifest);
+    int rc = index ? GTM_OK : gtm_error_nomem(err);
+    for (size_t i = 0; rc == GTM_OK && i < manifest->files_count; i++)
+        if (gtm_map_get(index, manifest->files[i].name) != &manifest->files[i])
+            rc = gtm_error_set(err, GTM_EINVAL, "the file '%s' is there twice",
+                               manifest->files[i].name);
+    gtm_map_free(index, NULL);
+    if (rc == GTM_OK && gtm_manifest_bytes(manifest) > GTM_MANIFEST_BYTES_MAX)
+        rc = gtm_error_set(err, GTM_ELIMIT, "the files have more than %llu MiB together",
+                           (unsigned long long)(GTM_MANIFEST_BYTES_MAX >> 20));
+    return rc;
 }
 
 static int check_text(const char *name, const char *text, size_t len, struct gtm_error *err)
@@ -143,6 +194,20 @@ static int add_blob(struct gtm_manifest_file *file, const char *text, size_t len
     return GTM_OK;
 }
 
+/* On failure the file has what was allocated so far. */
+static int cut_file(struct gtm_manifest_file *file, const char *name, const char *text, size_t len,
+                    struct gtm_error *err)
+{
+    *file = (struct gtm_manifest_file){.name = gtm_strdup(name), .bytes = len};
+    int rc = file->name && gtm_sha256_hex(text, len, file->sha256) ? GTM_OK : GTM_ENOMEM;
+    for (size_t at = 0; rc == GTM_OK && at < len;) {
+        size_t n = gtm_blob_cut(text + at, len - at);
+        rc = add_blob(file, text + at, n);
+        at += n;
+    }
+    return rc == GTM_OK ? rc : gtm_error_nomem(err);
+}
+
 int gtm_manifest_add(struct gtm_manifest *manifest, const char *name, const char *text, size_t len,
                      struct gtm_error *err)
 {
@@ -151,8 +216,6 @@ int gtm_manifest_add(struct gtm_manifest *manifest, const char *name, const char
                              "'%.100s' cannot be a file of the configuration: names are relative "
                              "and stay below its folder",
                              name ? name : "");
-    if (gtm_manifest_find(manifest, name))
-        return gtm_error_set(err, GTM_EINVAL, "the file '%s' is there twice", name);
     if (manifest->files_count >= GTM_MANIFEST_FILES_MAX || len > GTM_MANIFEST_FILE_MAX)
         return gtm_error_set(err, GTM_ELIMIT, "'%s': more than %u files, or more than %u MiB", name,
                              GTM_MANIFEST_FILES_MAX, GTM_MANIFEST_FILE_MAX >> 20);
@@ -165,17 +228,27 @@ int gtm_manifest_add(struct gtm_manifest *manifest, const char *name, const char
     manifest->files = files;
     if (rc != GTM_OK)
         return gtm_error_set(err, rc, "out of memory");
-    struct gtm_manifest_file *file = &manifest->files[manifest->files_count];
-    *file = (struct gtm_manifest_file){.name = gtm_strdup(name), .bytes = len};
-    manifest->files_count++; /* what follows is freed with it */
-    if (!file->name || !gtm_sha256_hex(text, len, file->sha256))
-        rc = GTM_ENOMEM;
-    for (size_t at = 0; rc == GTM_OK && at < len;) {
-        size_t n = gtm_blob_cut(text + at, len - at);
-        rc = add_blob(file, text + at, n);
-        at += n;
-    }
-    return rc == GTM_OK ? rc : gtm_error_set(err, rc, "out of memory");
+    return cut_file(&manifest->files[manifest->files_count++], name, text, len, err);
+}
+
+void gtm_manifest_drop_list(struct gtm_manifest *manifest)
+{
+    gtm_free(manifest->list.name);
+    gtm_free(manifest->list.blobs);
+    manifest->list = (struct gtm_manifest_file){0};
+}
+
+int gtm_manifest_make_list(struct gtm_manifest *manifest, char **ret_text, struct gtm_error *err)
+{
+    struct gtm_json *files = gtm_manifest_files_json(manifest);
+    /* In lines, because cuts follow line ends. So revisions share most chunks of their lists. */
+    *ret_text = gtm_json_print(files, true);
+    gtm_json_free(files);
+    gtm_manifest_drop_list(manifest);
+    manifest->listed_count = manifest->files_count;
+    manifest->listed_bytes = gtm_manifest_bytes(manifest);
+    return *ret_text ? cut_file(&manifest->list, "list of files", *ret_text, strlen(*ret_text), err)
+                     : gtm_error_nomem(err);
 }
 
 int gtm_manifest_walk(const struct gtm_manifest_file *file, const char *text, size_t len,

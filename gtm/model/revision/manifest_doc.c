@@ -3,7 +3,6 @@
  * Manifests as JSON. See manifest.h. What comes from the store or from a request is checked member
  * by member; nothing of it is believed.
  */
-#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/level.h"
 #include "gtm/model/revision/manifest.h"
@@ -11,35 +10,51 @@
 #include <stdio.h>
 #include <string.h>
 
+#define FORMAT      1
 #define DB_MONITORS "db_monitors" /* in the summary */
 
 /* --- printing --- */
 
+static struct gtm_json *file_json(const struct gtm_manifest_file *file)
+{
+    struct gtm_json *one = gtm_json_object();
+    gtm_json_add_str(one, "name", file->name);
+    gtm_json_add_i64(one, "bytes", (int64_t)file->bytes);
+    gtm_json_add_str(one, "sha256", file->sha256);
+    if (file->blobs_count < 2)
+        return one;
+    struct gtm_json *blobs = gtm_json_add_array(one, "blobs");
+    for (size_t k = 0; k < file->blobs_count; k++) {
+        struct gtm_json *blob = gtm_json_append_object(blobs);
+        gtm_json_add_str(blob, "sha256", file->blobs[k].sha256);
+        gtm_json_add_i64(blob, "bytes", file->blobs[k].bytes);
+    }
+    return one;
+}
+
 struct gtm_json *gtm_manifest_files_json(const struct gtm_manifest *manifest)
 {
     struct gtm_json *files = gtm_json_array();
-    for (size_t i = 0; i < manifest->files_count; i++) {
-        const struct gtm_manifest_file *file = &manifest->files[i];
-        struct gtm_json *one = gtm_json_append_object(files);
-        gtm_json_add_str(one, "name", file->name);
-        gtm_json_add_i64(one, "bytes", (int64_t)file->bytes);
-        gtm_json_add_str(one, "sha256", file->sha256);
-        if (file->blobs_count < 2)
-            continue;
-        struct gtm_json *blobs = gtm_json_add_array(one, "blobs");
-        for (size_t k = 0; k < file->blobs_count; k++) {
-            struct gtm_json *blob = gtm_json_append_object(blobs);
-            gtm_json_add_str(blob, "sha256", file->blobs[k].sha256);
-            gtm_json_add_i64(blob, "bytes", file->blobs[k].bytes);
-        }
-    }
+    for (size_t i = 0; i < manifest->files_count; i++)
+        gtm_json_append(files, file_json(&manifest->files[i]));
     return files;
 }
 
-char *gtm_manifest_print(const struct gtm_manifest *manifest)
+static void add_files(struct gtm_json *root, const struct gtm_manifest *manifest, bool with_files)
+{
+    if (with_files)
+        gtm_json_add(root, "files", gtm_manifest_files_json(manifest));
+    if (!manifest->list.blobs_count)
+        return;
+    gtm_json_add(root, "list", file_json(&manifest->list));
+    gtm_json_add_i64(root, "files_count", (int64_t)manifest->listed_count);
+    gtm_json_add_i64(root, "bytes", (int64_t)manifest->listed_bytes);
+}
+
+static char *print(const struct gtm_manifest *manifest, bool with_files)
 {
     struct gtm_json *root = gtm_json_object();
-    gtm_json_add_i64(root, "v", GTM_MANIFEST_FORMAT);
+    gtm_json_add_i64(root, "v", FORMAT);
     gtm_json_add_i64(root, "rev", manifest->rev);
     gtm_json_add_i64(root, "parent", manifest->parent);
     if (manifest->has_level)
@@ -49,12 +64,22 @@ char *gtm_manifest_print(const struct gtm_manifest *manifest)
     gtm_json_add_str(root, "why", manifest->why);
     if (manifest->taken_back)
         gtm_json_add_str(root, "taken_back", manifest->taken_back);
-    gtm_json_add(root, "files", gtm_manifest_files_json(manifest));
+    add_files(root, manifest, with_files);
     if (manifest->summary)
         gtm_json_add(root, "summary", gtm_json_copy(manifest->summary));
     if (manifest->summary && manifest->db_monitors)
         gtm_json_add_bool(gtm_json_get(root, "summary"), DB_MONITORS, true);
     return gtm_json_take(root);
+}
+
+char *gtm_manifest_print(const struct gtm_manifest *manifest)
+{
+    return print(manifest, !manifest->list.blobs_count);
+}
+
+char *gtm_manifest_print_whole(const struct gtm_manifest *manifest)
+{
+    return print(manifest, true);
 }
 
 const char *gtm_manifest_key(int64_t rev, char out[GTM_MANIFEST_KEY_BYTES])
@@ -149,26 +174,6 @@ static int read_file(struct gtm_manifest_file *file, const struct gtm_json *item
     return read_blobs(file, gtm_json_get(item, "blobs"), err);
 }
 
-static int check_names(const struct gtm_manifest *manifest, struct gtm_error *err)
-{
-    struct gtm_map *seen = gtm_map_new();
-    int rc = seen ? GTM_OK : gtm_error_nomem(err);
-    uint64_t bytes = 0;
-    for (size_t i = 0; rc == GTM_OK && i < manifest->files_count; i++) {
-        const char *name = manifest->files[i].name;
-        bytes += manifest->files[i].bytes;
-        if (gtm_map_get(seen, name))
-            rc = gtm_error_set(err, GTM_EINVAL, "the file '%s' is there twice", name);
-        else if (gtm_map_put(seen, name, manifest->files, NULL) != GTM_OK)
-            rc = gtm_error_nomem(err);
-    }
-    if (rc == GTM_OK && bytes > GTM_MANIFEST_BYTES_MAX)
-        rc = gtm_error_set(err, GTM_ELIMIT, "the files have more than %llu MiB together",
-                           (unsigned long long)(GTM_MANIFEST_BYTES_MAX >> 20));
-    gtm_map_free(seen, NULL);
-    return rc;
-}
-
 int gtm_manifest_files_parse(struct gtm_manifest *manifest, const struct gtm_json *files,
                              struct gtm_error *err)
 {
@@ -188,19 +193,75 @@ int gtm_manifest_files_parse(struct gtm_manifest *manifest, const struct gtm_jso
         if (rc == GTM_OK && blobs > GTM_MANIFEST_BLOBS_MAX)
             rc = gtm_error_set(err, GTM_ELIMIT, "more than %u chunks", GTM_MANIFEST_BLOBS_MAX);
     }
-    return rc == GTM_OK ? check_names(manifest, err) : rc;
+    return rc == GTM_OK ? gtm_manifest_check(manifest, err) : rc;
+}
+
+/* A stored manifest is damaged where a request would be invalid. */
+static int as_damage(int rc, struct gtm_error *err)
+{
+    if (rc == GTM_OK || rc == GTM_ENOMEM)
+        return rc;
+    return err->code = GTM_ECORRUPT;
+}
+
+static int read_stored_files(struct gtm_manifest *manifest, const struct gtm_json *files,
+                             struct gtm_error *err)
+{
+    int rc = gtm_manifest_files_parse(manifest, files, err);
+    if (rc == GTM_OK && strcmp(manifest->files[0].name, GTM_MANIFEST_MAIN) != 0)
+        rc = gtm_error_set(err, GTM_ECORRUPT, "its first file is not " GTM_MANIFEST_MAIN);
+    return as_damage(rc, err);
+}
+
+/* Reads what add_files has written. */
+static int read_files(struct gtm_manifest *manifest, const struct gtm_json *root,
+                      struct gtm_error *err)
+{
+    const struct gtm_json *list = gtm_json_get(root, "list"), *files = gtm_json_get(root, "files");
+    int rc = files || !list ? read_stored_files(manifest, files, err) : GTM_OK;
+    if (rc || !list)
+        return rc;
+    int64_t count = gtm_json_i64(root, "files_count", 0), bytes = gtm_json_i64(root, "bytes", -1);
+    int64_t list_bytes = gtm_json_i64(list, "bytes", 0);
+    if (count < 1 || bytes < 0 || list_bytes < 1 || list_bytes > GTM_MANIFEST_TEXT_MAX)
+        return gtm_error_set(err, GTM_ECORRUPT, "its list of files has no valid size");
+    manifest->listed_count = (size_t)count;
+    manifest->listed_bytes = (uint64_t)bytes;
+    return as_damage(read_file(&manifest->list, list, err), err);
+}
+
+int gtm_manifest_read_list(struct gtm_manifest *manifest, const char *text, struct gtm_error *err)
+{
+    struct gtm_error own = {0};
+    err = err ? err : &own;
+    struct gtm_manifest *read = gtm_manifest_new();
+    struct gtm_json *files = read ? gtm_json_parse(text, manifest->list.bytes, err) : NULL;
+    int rc = !read    ? gtm_error_nomem(err)
+             : !files ? as_damage(err->code, err)
+                      : read_stored_files(read, files, err);
+    if (rc == GTM_OK && read) {
+        manifest->files = read->files;
+        manifest->files_count = manifest->files_cap = read->files_count;
+        *read = (struct gtm_manifest){0};
+    } else {
+        gtm_error_wrap(err, "the list of files");
+    }
+    gtm_json_free(files);
+    gtm_manifest_free(read);
+    return rc;
 }
 
 struct gtm_manifest *gtm_manifest_copy_files(const struct gtm_manifest *manifest)
 {
     struct gtm_manifest *copy = gtm_manifest_new();
-    struct gtm_json *files = gtm_manifest_files_json(manifest);
+    struct gtm_json *root = gtm_json_object();
     struct gtm_error err = {0};
-    if (copy && files && gtm_manifest_files_parse(copy, files, &err) != GTM_OK) {
+    add_files(root, manifest, manifest->files_count > 0);
+    if (copy && read_files(copy, root, &err) != GTM_OK) {
         gtm_manifest_free(copy);
         copy = NULL;
     }
-    gtm_json_free(files);
+    gtm_json_free(root);
     return copy;
 }
 
@@ -235,23 +296,16 @@ static int read_manifest(struct gtm_manifest *manifest, const struct gtm_json *r
         return gtm_error_set(err, GTM_ECORRUPT, "no revision above its parent's");
     if (read_texts(manifest, root) != GTM_OK)
         return gtm_error_nomem(err);
-    int rc = gtm_manifest_files_parse(manifest, gtm_json_get(root, "files"), err);
-    if (rc == GTM_OK && strcmp(manifest->files[0].name, GTM_MANIFEST_MAIN) != 0)
-        rc = gtm_error_set(err, GTM_ECORRUPT, "its first file is not " GTM_MANIFEST_MAIN);
-    if (rc != GTM_OK && rc != GTM_ENOMEM) {
-        err->code = GTM_ECORRUPT;
-        rc = GTM_ECORRUPT;
-    }
-    return rc;
+    return read_files(manifest, root, err);
 }
 
 /* 0, GTM_ECORRUPT, GTM_EUNSUPPORTED. */
 static int check_format(const struct gtm_json *root, struct gtm_error *err)
 {
     int64_t v = gtm_json_i64(root, "v", 0);
-    if (v == GTM_MANIFEST_FORMAT)
+    if (v == FORMAT)
         return GTM_OK;
-    if (v > GTM_MANIFEST_FORMAT)
+    if (v > FORMAT)
         return gtm_error_set(err, GTM_EUNSUPPORTED, "format %lld is newer than this program",
                              (long long)v);
     return gtm_error_set(err, GTM_ECORRUPT, "it has no \"v\"");

@@ -42,6 +42,7 @@ static int open_world(void **state)
         gtm_chunks_collector_new(&(struct gtm_chunks_collector_opts){.loop = loop,
                                                                      .clock = &now.clock,
                                                                      .store = store,
+                                                                     .data_dir = dir,
                                                                      .lead = {.guard = guard},
                                                                      .whole = is_whole});
     return collector ? 0 : -1;
@@ -105,6 +106,31 @@ static void put_revision(int64_t rev, const char *text, bool current)
 static int64_t head(void)
 {
     return gtm_chunks_mark_now(store).head;
+}
+
+static void files_in_a_list_stay(void **state)
+{
+    struct gtm_manifest *m = gtm_manifest_new();
+    char key[GTM_MANIFEST_KEY_BYTES], *list = NULL;
+    assert_int_equal(gtm_manifest_add(m, GTM_MANIFEST_MAIN, "listed", 6, NULL), 0);
+    assert_int_equal(gtm_manifest_make_list(m, &list, NULL), 0);
+    m->rev = 1;
+    char *printed = gtm_manifest_print(m);
+    must_put(gtm_manifest_key(1, key), printed);
+    put_revision(2, "in force", true);
+    put_chunk("listed");
+    put_chunk("left over");
+    pass_after(0);
+    pass_after(GTM_CHUNKS_SAFE_MS);
+    assert_true(there("listed") && there("left over")); /* the list is missing */
+    put_chunk(list);
+    for (int i = 0; i < 3; i++)
+        pass_after(GTM_CHUNKS_SAFE_MS);
+    assert_false(there("left over"));
+    assert_true(there("listed") && there(list));
+    gtm_free(printed);
+    gtm_free(list);
+    gtm_manifest_free(m);
 }
 
 static void old_chunks_without_a_revision_go(void **state)
@@ -337,6 +363,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WORLD_TEST(old_chunks_without_a_revision_go),
+        WORLD_TEST(files_in_a_list_stay),
         WORLD_TEST(a_chunk_that_is_put_again_stays),
         WORLD_TEST(a_chunk_that_a_new_revision_names_stays),
         WORLD_TEST(who_makes_a_revision_hears_that_chunks_went),

@@ -162,7 +162,9 @@ static void what_is_no_text_is_refused(void **state)
     assert_int_equal(err.line, 3);
     assert_non_null(strstr(err.text, "UTF-8"));
     assert_int_equal(gtm_manifest_add(m, "a.zone", "x", 1, &err), 0);
-    assert_int_equal(gtm_manifest_add(m, "a.zone", "x", 1, &err), GTM_EINVAL);
+    assert_int_equal(gtm_manifest_check(m, &err), 0);
+    assert_int_equal(gtm_manifest_add(m, "a.zone", "x", 1, &err), 0);
+    assert_int_equal(gtm_manifest_check(m, &err), GTM_EINVAL);
     gtm_manifest_free(m);
 }
 
@@ -278,6 +280,7 @@ static void refused(const char *text, int code, const char *says)
 static void each_rule_is_checked(void **state)
 {
     refused("{\"v\":2}", GTM_EUNSUPPORTED, "newer");
+    refused("{\"v\":1,\"rev\":3,\"parent\":2,\"list\":{}}", GTM_ECORRUPT, "list of files");
     refused("{}", GTM_ECORRUPT, "\"v\"");
     refused("{\"v\":1,\"rev\":0,\"parent\":0}", GTM_ECORRUPT, "revision");
     refused("{\"v\":1,\"rev\":3,\"parent\":3}", GTM_ECORRUPT, "revision");
@@ -297,6 +300,58 @@ static void each_rule_is_checked(void **state)
             "\"sha256\":\"" HEX "\"},{\"name\":\"cluster.yaml\",\"bytes\":0,\"sha256\":\"" HEX
             "\"}]}",
             GTM_ECORRUPT, "twice");
+}
+
+/* The most files with the longest names, and the most bytes in the shortest chunks. */
+static struct gtm_manifest *largest_manifest(void)
+{
+    struct gtm_manifest *m = gtm_manifest_new();
+    char name[GTM_MANIFEST_NAME_MAX + 1] = GTM_MANIFEST_MAIN;
+    for (unsigned i = 0; i < GTM_MANIFEST_FILES_MAX; i++) {
+        assert_int_equal(gtm_manifest_add(m, name, "x", 1, NULL), 0);
+        snprintf(name, sizeof(name), "%0*u", (int)GTM_MANIFEST_NAME_MAX, i);
+    }
+    assert_int_equal(gtm_manifest_add(m, name, "x", 1, NULL), GTM_ELIMIT);
+    for (size_t i = 1; i <= 2; i++) {
+        struct gtm_manifest_file *file = &m->files[i];
+        size_t count = GTM_MANIFEST_FILE_MAX / GTM_BLOB_MIN_BYTES - 2;
+        assert_int_equal(GTM_GROW(file->blobs, file->blobs_cap, count), 0);
+        file->blobs_count = count;
+        file->bytes = count * GTM_BLOB_MIN_BYTES;
+        for (size_t k = 0; k < count; k++) {
+            file->blobs[k].bytes = GTM_BLOB_MIN_BYTES;
+            snprintf(file->blobs[k].sha256, GTM_SHA256_HEX_BYTES, "%064zu", k);
+        }
+    }
+    m->rev = 1;
+    return m;
+}
+
+static void the_largest_manifest_fits_into_a_value(void **state)
+{
+    struct gtm_manifest *m = largest_manifest(), *again = NULL;
+    char *list = NULL;
+    assert_int_equal(gtm_manifest_make_list(m, &list, NULL), 0);
+    char *stored = gtm_manifest_print(m), *whole = gtm_manifest_print_whole(m);
+    assert_in_range(strlen(stored), 1, GTM_BLOB_MAX_BYTES);
+    assert_in_range(strlen(whole), 1, GTM_MANIFEST_TEXT_MAX);
+    assert_int_equal(gtm_manifest_parse(stored, strlen(stored), &again, NULL), 0);
+    assert_int_equal(again->files_count, 0);
+    assert_int_equal(gtm_manifest_bytes(again), gtm_manifest_bytes(m));
+    list[0] = '{';
+    assert_int_equal(gtm_manifest_read_list(again, list, NULL), GTM_ECORRUPT);
+    list[0] = '[';
+    assert_int_equal(gtm_manifest_read_list(again, list, NULL), 0);
+    char *twice = gtm_manifest_print_whole(again);
+    assert_true(strcmp(twice, whole) == 0);
+    m->files[3].bytes = GTM_BLOB_MAX_BYTES;
+    assert_int_equal(gtm_manifest_check(m, NULL), GTM_ELIMIT);
+    gtm_free(twice);
+    gtm_free(whole);
+    gtm_free(stored);
+    gtm_free(list);
+    gtm_manifest_free(again);
+    gtm_manifest_free(m);
 }
 
 static void the_current_one(void **state)
@@ -326,6 +381,7 @@ int main(void)
         cmocka_unit_test(it_comes_back_as_it_was),
         cmocka_unit_test(damage_is_refused_or_harmless),
         cmocka_unit_test(each_rule_is_checked),
+        cmocka_unit_test(the_largest_manifest_fits_into_a_value),
         cmocka_unit_test(the_current_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
