@@ -12,6 +12,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* Of a file. That is twice etcd's default quota, since JSON escapes the texts. */
+#define COORD__SNAPSHOT_BYTES_MAX ((size_t)4 << 30)
+
 struct coord__record {
     const char *key, *value;
     size_t value_len;

@@ -17,15 +17,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FILE_BYTES_MAX (1u << 30)
-#define STEP_OPS       100u
-#define STEP_BYTES     (1u << 20)
-#define TRIES_MAX      20
-#define AGAIN_MS       500
-#define SEE_MS         50
-#define SEE_TRIES      100
-#define PASS_BY        64
-#define PASS_MAX       1024
+#define STEP_OPS   100u
+#define STEP_BYTES (1u << 20)
+#define TRIES_MAX  20
+#define AGAIN_MS   500
+#define SEE_MS     50
+#define SEE_TRIES  100
+#define PASS_BY    64
+#define PASS_MAX   1024
 
 static const struct etcdc_buf none = {"", 0};
 
@@ -436,7 +435,7 @@ void etcd__read_snapshot(void *arg)
     char *text;
     size_t len;
     int64_t revision = 0;
-    int rc = gtm_fs_read(job->path, FILE_BYTES_MAX, &text, &len, &job->err);
+    int rc = gtm_fs_read(job->path, COORD__SNAPSHOT_BYTES_MAX, &text, &len, &job->err);
     if (rc == GTM_OK) {
         struct gtm_error why = {0};
         rc = coord__snapshot_parse(text, len, add_record, job, &revision, &why);

@@ -12,8 +12,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define JOBS_MAX       4
-#define SAVE_BYTES_MAX (1u << 30)
+#define JOBS_MAX 4
+#define SAVE_BYTES_MAX                                                        \
+    (COORD__SNAPSHOT_BYTES_MAX - (2u << 20)) /* leaves one key and the header \
+                                              */
 
 struct etcd__snapshot *etcd__job_new(struct etcd__store *store, const char *path, const char *owner,
                                      const char *reason, gtm_store_done_fn *done, void *arg)
