@@ -4,6 +4,7 @@
  */
 #include "gtm/model/obs.h"
 
+#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/doc_int.h"
 
@@ -50,7 +51,7 @@ static const struct gtm_obs_slot *twice(const struct gtm_obs_slot *const *slots,
 
 /* --- printing --- */
 
-#define MONITORS ",\"m\":{" /* the last member */
+#define MONITORS ",\"m\":{" /* only observations follow */
 
 static bool printable(const struct gtm_obs *obs)
 {
@@ -166,7 +167,25 @@ static void print_group(struct gtm_buf *buf, const struct gtm_obs_slot *const *s
 struct printing {
     const struct gtm_obs *obs;
     const struct gtm_obs_slot **slots;
+    const char **names; /* the endpoints in order, each once; NULL: not packed */
+    size_t names_count;
 };
+
+static void print_packed(struct gtm_buf *buf, const struct printing *printing,
+                         const struct gtm_obs_slot *const *slots, size_t count)
+{
+    gtm_buf_addc(buf, '"');
+    for (size_t n = 0, i = 0; i < count; n++) {
+        const struct gtm_obs_slot *slot = slots[i];
+        bool is_checked = strcmp(slot->endpoint, printing->names[n]) == 0;
+        gtm_buf_adds(buf, !is_checked                     ? "-"
+                          : said(slot) == GTM_HEALTH_UP   ? slot->pretended ? "p" : "u"
+                          : said(slot) == GTM_HEALTH_DOWN ? slot->content ? "c" : "d"
+                                                          : "?");
+        i += is_checked;
+    }
+    gtm_buf_addc(buf, '"');
+}
 
 static void print_all(struct gtm_buf *buf, const void *arg, enum gtm__doc_detail detail)
 {
@@ -178,6 +197,11 @@ static void print_all(struct gtm_buf *buf, const void *arg, enum gtm__doc_detail
     gtm__doc_add_i64(buf, "at", obs->at_ms);
     gtm__doc_add_i64(buf, "seq", (int64_t)obs->seq);
     gtm_buf_adds(buf, MONITORS);
+    for (size_t n = 0; n < printing->names_count; n++) {
+        gtm_buf_adds(buf, n > 0 ? "," : "},\"names\":[");
+        gtm__doc_quote(buf, printing->names[n], SIZE_MAX);
+    }
+    gtm_buf_adds(buf, printing->names ? "],\"packed\":{" : "");
     for (size_t i = 0, end; i < obs->count; i = end) {
         bool another = i > 0 && strcmp(slots[i - 1]->monitor, slots[i]->monitor) == 0;
         if (i > 0)
@@ -189,9 +213,38 @@ static void print_all(struct gtm_buf *buf, const void *arg, enum gtm__doc_detail
         gtm_buf_addf(buf, "\"%s\":", gtm__doc_family(slots[i]->family));
         for (end = i; end < obs->count && same_group(slots[i], slots[end]) == 0;)
             end++;
-        print_group(buf, &slots[i], end - i, detail);
+        if (printing->names)
+            print_packed(buf, printing, &slots[i], end - i);
+        else
+            print_group(buf, &slots[i], end - i, detail);
     }
     gtm_buf_adds(buf, obs->count > 0 ? "}}}" : "}}");
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static int pack(struct printing *printing, struct gtm_buf *ret)
+{
+    const struct gtm_obs *obs = printing->obs;
+    struct gtm_map *seen = gtm_map_new();
+    printing->names = gtm_calloc(obs->count + 1, sizeof(*printing->names));
+    int rc = seen && printing->names ? GTM_OK : GTM_ENOMEM;
+    for (size_t i = 0; rc == GTM_OK && i < obs->count; i++) {
+        void *before = NULL;
+        rc = gtm_map_put(seen, obs->slots[i].endpoint, seen, &before);
+        if (!before)
+            printing->names[printing->names_count++] = obs->slots[i].endpoint;
+    }
+    if (rc == GTM_OK) {
+        qsort(printing->names, printing->names_count, sizeof(*printing->names), compare_names);
+        rc = gtm__doc_print(ret, GTM_OBS_BYTES_MAX, print_all, printing);
+    }
+    gtm_map_free(seen, NULL);
+    gtm_free(printing->names);
+    return rc;
 }
 
 int gtm_obs_print(const struct gtm_obs *obs, struct gtm_buf *ret)
@@ -206,6 +259,8 @@ int gtm_obs_print(const struct gtm_obs *obs, struct gtm_buf *ret)
     int rc = twice(printing.slots, obs->count)
                  ? GTM_EINVAL
                  : gtm__doc_print(ret, GTM_OBS_BYTES_MAX, print_all, &printing);
+    if (rc == GTM_ELIMIT)
+        rc = pack(&printing, ret);
     gtm_free(printing.slots);
     return rc;
 }
@@ -229,11 +284,42 @@ struct walk {
     bool ditto;                       /* of the group */
     const struct gtm_json *pretended; /* likewise; may be NULL */
     const struct gtm_json *struggles; /* likewise */
+    const char **names;               /* of "packed"; kept in texts */
+    size_t names_count;
     struct gtm_obs *obs;
     struct gtm__doc_texts texts;
     size_t slots; /* in all lists */
     struct gtm_error *err;
 };
+
+/* Counts the group's characters until there are slots, and then reads them. */
+static int walk_packed(struct walk *walk, const struct gtm_json *group)
+{
+    int family = gtm__doc_family_of(gtm_json_key(group));
+    const char *text = gtm_json_as_str(group);
+    if (family < 0)
+        return GTM_OK;
+    if (!text || strlen(text) > walk->names_count || text[strspn(text, "up?dc-")])
+        return gtm_error_set(walk->err, GTM_EPARSE,
+                             "monitor \"%.63s\": \"packed\" must have one of up?dc- for each name",
+                             walk->monitor);
+    for (size_t n = 0; text[n]; n++)
+        if (text[n] != '-' && !walk->obs->slots)
+            walk->slots++;
+        else if (text[n] != '-')
+            walk->obs->slots[walk->obs->count++] =
+                (struct gtm_obs_slot){.endpoint = walk->names[n],
+                                      .monitor = walk->monitor,
+                                      .family = (uint8_t)family,
+                                      .health = strchr("up", text[n])   ? GTM_HEALTH_UP
+                                                : strchr("dc", text[n]) ? GTM_HEALTH_DOWN
+                                                                        : GTM_HEALTH_UNKNOWN,
+                                      .content = text[n] == 'c',
+                                      .pretended = text[n] == 'p',
+                                      .result = "",
+                                      .evidence = ""};
+    return GTM_OK;
+}
 
 static int walk_group(struct walk *walk, const struct gtm_json *group)
 {
@@ -257,11 +343,12 @@ static int walk_group(struct walk *walk, const struct gtm_json *group)
     return rc;
 }
 
-static int walk_all(struct walk *walk, const struct gtm_json *root)
+static int walk_monitors(struct walk *walk, const struct gtm_json *root, bool is_packed)
 {
     const struct gtm_json *monitors = NULL;
-    int rc = gtm__doc_member(root, "m", GTM_JSON_OBJECT, &monitors, walk->err);
-    if (rc == GTM_OK && !monitors)
+    int rc =
+        gtm__doc_member(root, is_packed ? "packed" : "m", GTM_JSON_OBJECT, &monitors, walk->err);
+    if (rc == GTM_OK && !monitors && !is_packed)
         return gtm_error_set(walk->err, GTM_EPARSE, "\"m\" must be an object");
     const struct gtm_json *monitor = gtm_json_first(monitors);
     for (; rc == GTM_OK && monitor; monitor = gtm_json_next(monitor)) {
@@ -272,9 +359,15 @@ static int walk_all(struct walk *walk, const struct gtm_json *root)
         walk->monitor = walk->texts.at ? gtm__doc_keep(&walk->texts, name, GTM_NAME_MAX + 1) : name;
         const struct gtm_json *group = gtm_json_first(monitor);
         for (; rc == GTM_OK && group; group = gtm_json_next(group))
-            rc = walk_group(walk, group);
+            rc = is_packed ? walk_packed(walk, group) : walk_group(walk, group);
     }
     return rc;
+}
+
+static int walk_all(struct walk *walk, const struct gtm_json *root)
+{
+    int rc = walk_monitors(walk, root, false);
+    return rc ? rc : walk_monitors(walk, root, true);
 }
 
 static int count_list(struct walk *walk, const struct gtm_json *list, int family, int which)
@@ -282,8 +375,6 @@ static int count_list(struct walk *walk, const struct gtm_json *list, int family
     (void)family;
     (void)which;
     walk->slots += gtm_json_count(list);
-    if (walk->slots > GTM_OBS_SLOTS_MAX)
-        return gtm_error_set(walk->err, GTM_ELIMIT, "more than %d observations", GTM_OBS_SLOTS_MAX);
     return GTM_OK;
 }
 
@@ -369,12 +460,30 @@ static int refuse_twice(const struct gtm_obs *obs, struct gtm_error *err)
                 : GTM_OK;
 }
 
+static int read_names(struct walk *walk, const struct gtm_json *names)
+{
+    size_t n = 0;
+    walk->names = gtm_calloc(walk->names_count, sizeof(*walk->names));
+    if (!walk->names)
+        return gtm_error_nomem(walk->err);
+    EACH_ITEM(name, names) {
+        if (!gtm__doc_name_ok(gtm_json_as_str(name)))
+            return gtm_error_set(walk->err, GTM_EPARSE, "\"names\" holds what is no endpoint");
+        walk->names[n++] = gtm__doc_keep(&walk->texts, gtm_json_as_str(name), GTM_NAME_MAX + 1);
+    }
+    return GTM_OK;
+}
+
 static int read_slots(struct walk *walk, const struct gtm_json *root, size_t len)
 {
+    const struct gtm_json *names = gtm_json_get(root, "names");
+    walk->names_count = gtm_json_count(names);
     walk->each = count_list;
     int rc = walk_all(walk, root);
     if (rc != GTM_OK)
         return rc;
+    if (walk->slots > GTM_OBS_SLOTS_MAX)
+        return gtm_error_set(walk->err, GTM_ELIMIT, "more than %d observations", GTM_OBS_SLOTS_MAX);
     struct gtm_obs *obs = walk->obs;
     obs->own = gtm_malloc(len + 1);
     obs->slots = gtm_calloc(walk->slots + 1, sizeof(*obs->slots));
@@ -382,7 +491,10 @@ static int read_slots(struct walk *walk, const struct gtm_json *root, size_t len
         return gtm_error_nomem(walk->err);
     walk->texts = (struct gtm__doc_texts){.at = obs->own, .end = (char *)obs->own + len + 1};
     walk->each = read_list;
-    rc = walk_all(walk, root);
+    rc = walk->names_count ? read_names(walk, names) : GTM_OK;
+    if (rc == GTM_OK)
+        rc = walk_all(walk, root);
+    gtm_free(walk->names);
     return rc == GTM_OK ? refuse_twice(obs, walk->err) : rc;
 }
 

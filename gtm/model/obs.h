@@ -13,6 +13,13 @@
  * "down", an empty result stands for result and evidence of the entry before. "pretended":[0,2]
  * beside "up" gives the places in that list of those that are down in a drill's pretended loss.
  * "struggle":{"www-eu":2} beside them names those that answer late or only sometimes.
+ *
+ * Thousands of checks do not fit into a value that way. Then "m" is empty, which level 3 reads as
+ * nothing seen, and each check is one character at the place of its endpoint among the names:
+ *
+ *     "m":{},"names":["www-ap","www-eu","www-us"],"packed":{"web":{"4":"duu","6":"-u?"}}
+ *
+ * u is up, p up and pretended, ? unknown, d down, c down for its content, and - not checked.
  * Monitors, families and endpoints are sorted, so that the same observations are the same text.
  * Unknown members are ignored (newer minor writers). Pure; any thread.
  */
@@ -27,12 +34,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GTM_OBS_FORMAT     1
-#define GTM_OBS_EVIDENCE   96    /* with the NUL; longer ones are cut */
-#define GTM_OBS_RESULT     32    /* likewise */
-#define GTM_OBS_SLOTS_MAX  64000 /* of one pool */
-#define GTM_OBS_BYTES_MAX  (256u << 10)
-#define GTM_OBS_DOWN_LEAST 24 /* bytes of one that is down, beside its endpoint's name */
+#define GTM_OBS_FORMAT    1
+#define GTM_OBS_EVIDENCE  96    /* with the NUL; longer ones are cut */
+#define GTM_OBS_RESULT    32    /* likewise */
+#define GTM_OBS_SLOTS_MAX 64000 /* of one pool */
+#define GTM_OBS_BYTES_MAX (256u << 10)
 
 /* What is seen of one address by one monitor. */
 struct gtm_obs_slot {
@@ -54,9 +60,10 @@ struct gtm_obs {
     void *own; /* what the texts live in */
 };
 /* Appends the text; nothing on failure. Slots in any order. GTM_ENOMEM; GTM_ELIMIT when it would be
- * longer than GTM_OBS_BYTES_MAX even without evidence (which is dropped first), since and result,
- * or for too many slots; GTM_EINVAL for what no reader would take: a name that is empty, too long
- * or no UTF-8, a negative time, an address seen twice by one monitor. */
+ * longer than GTM_OBS_BYTES_MAX even when packed, which no valid pool is (evidence is dropped
+ * first, then since and result), or for too many slots; GTM_EINVAL for what no reader would take: a
+ * name that is empty, too long or no UTF-8, a negative time, an address seen twice by one monitor.
+ */
 int gtm_obs_print(const struct gtm_obs *obs, struct gtm_buf *ret) GTM_MUST_CHECK;
 /* Do two texts of gtm_obs_print have the same observations, whenever they were made? */
 bool gtm_obs_same(const char *a, const char *b);

@@ -50,6 +50,7 @@ struct printing {
     const struct gtm_verdict_address **addresses;
     const struct gtm_verdict_weight **weights;
     size_t sheds;
+    bool with_times, with_balance;
 };
 
 static void print_number(struct gtm_buf *buf, double value)
@@ -80,16 +81,22 @@ static void print_cause(struct gtm_buf *buf, const char *cause, struct causes *c
     gtm__doc_quote(buf, causes->run < GTM__DOC_DITTO_AFTER ? cause : "", GTM_VERDICT_CAUSE);
 }
 
+/* The numbers of recovery that are times, and the penalty that fades with them. */
+static bool is_timed(unsigned number)
+{
+    return number >= 1 && number <= 3;
+}
+
 /* causes NULL: without them. */
 static void print_address(struct gtm_buf *buf, const struct gtm_verdict_address *a,
-                          struct causes *causes)
+                          struct causes *causes, bool with_times)
 {
     gtm_buf_addc(buf, '"');
     gtm_buf_adds(buf, gtm__doc_family(a->family));
     gtm_buf_adds(buf, "\":{\"h\":\"");
     gtm_buf_adds(buf, gtm_health_word((enum gtm_health)a->health));
     gtm_buf_addc(buf, '"');
-    gtm__doc_add_i64(buf, "s", a->since_ms);
+    gtm__doc_add_i64(buf, "s", with_times ? a->since_ms : 0);
     if (a->quorum > 0)
         gtm_buf_addf(buf, ",\"q\":\"%s\"", quorum_words[a->quorum]);
     if (a->share != GTM_SHARE_FULL)
@@ -102,7 +109,7 @@ static void print_address(struct gtm_buf *buf, const struct gtm_verdict_address 
         print_cause(buf, a->cause, causes);
     for (unsigned i = 0; i < a->recovery_count; i++) {
         gtm_buf_adds(buf, i > 0 ? "," : ",\"r\":[");
-        print_number(buf, a->recovery[i]);
+        print_number(buf, with_times || !is_timed(i) ? a->recovery[i] : 0);
     }
     gtm_buf_adds(buf, a->recovery_count > 0 ? "]}" : "}");
 }
@@ -121,6 +128,8 @@ static void print_weights(struct gtm_buf *buf, const struct printing *p)
         print_weight(buf, p->weights[i]);
     }
     gtm_buf_adds(buf, p->sheds > 0 ? "}" : "");
+    if (!p->with_balance)
+        return;
     for (size_t i = p->sheds; i < p->doc->weights_count; i++) {
         bool first = i == p->sheds;
         if (first || compare_policies(p->weights[i - 1], p->weights[i]) != 0) {
@@ -176,7 +185,7 @@ static void print_all(struct gtm_buf *buf, const void *arg, enum gtm__doc_detail
             gtm__doc_quote(buf, p->addresses[i]->endpoint, SIZE_MAX);
             gtm_buf_adds(buf, ":{");
         }
-        print_address(buf, p->addresses[i], detail == GTM__DOC_ALL ? &causes : NULL);
+        print_address(buf, p->addresses[i], detail == GTM__DOC_ALL ? &causes : NULL, p->with_times);
     }
     gtm_buf_adds(buf, doc->count > 0 ? "}}" : "}");
     print_weights(buf, p);
@@ -262,12 +271,18 @@ int gtm_verdict_doc_print(const struct gtm_verdict_doc *doc, struct gtm_buf *ret
 {
     if (!printable(doc))
         return GTM_EINVAL;
-    struct printing p = {.doc = doc};
+    struct printing p = {.doc = doc, .with_times = true, .with_balance = true};
     p.addresses = gtm_calloc(doc->count + 1, sizeof(*p.addresses));
     p.weights = gtm_calloc(doc->weights_count + 1, sizeof(*p.weights));
     int rc = p.addresses && p.weights ? prepare(&p) : GTM_ENOMEM;
     if (rc == GTM_OK)
         rc = gtm__doc_print(ret, GTM_VERDICT_BYTES_MAX, print_all, &p);
+    /* A verdict that is not written leaves dead endpoints in the answers, which is worse. */
+    while (rc == GTM_ELIMIT && p.with_balance) {
+        p.with_balance = p.with_times;
+        p.with_times = false;
+        rc = gtm__doc_print(ret, GTM_VERDICT_BYTES_MAX, print_all, &p);
+    }
     gtm_free(p.addresses);
     gtm_free(p.weights);
     return rc;

@@ -77,8 +77,9 @@ struct gtm_verdict_doc {
     void *own;
 };
 /* As gtm_obs_print and _parse; causes are dropped first when it grows too long, then local
- * verdicts. Addresses and weights in any order: they are sorted. GTM_EINVAL also for numbers out of
- * their range, more of them than GTM_VERDICT_NUMBERS or not finite. */
+ * verdicts, then times (they become 0), then balanced weights. Addresses and weights in any order:
+ * they are sorted. GTM_EINVAL also for numbers out of their range, more of them than
+ * GTM_VERDICT_NUMBERS or not finite. */
 int gtm_verdict_doc_print(const struct gtm_verdict_doc *doc, struct gtm_buf *ret) GTM_MUST_CHECK;
 int gtm_verdict_doc_parse(const char *text, size_t len, struct gtm_verdict_doc *ret_doc,
                           struct gtm_error *err) GTM_MUST_CHECK;

@@ -7,7 +7,6 @@
 #include "gtm/base/hex.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
-#include "gtm/model/obs.h"
 #include "gtm/model/schema/config_file.h"
 #include "gtm/model/schema/schema_zone.h"
 #include "gtm/model/signal.h"
@@ -132,24 +131,6 @@ static void warn_unchecked(struct gtm_parse *p, const struct gtm_pool *pool)
     }
 }
 
-/* Only in a cluster, and only when all is down at once: then the nodes would go by their own checks
- * alone. */
-static void warn_observations(struct gtm_parse *p, const struct gtm_intent *intent,
-                              const struct gtm_pool *pool)
-{
-    size_t bytes = 0, checks = gtm_pool_checks(intent, pool);
-    for (size_t i = 0; i < pool->endpoints_count; i++)
-        bytes +=
-            (pool->endpoints[i].name ? strlen(pool->endpoints[i].name) : 0) + GTM_OBS_DOWN_LEAST;
-    if (pool->endpoints_count > 0 && bytes / pool->endpoints_count * checks > GTM_OBS_BYTES_MAX)
-        gtm_parse_warn_at(
-            p, pool->pos,
-            "pool '%s' has %zu checks: in a cluster, what a node sees of it is longer "
-            "than the %u KiB it can tell the others when all are down; make it two "
-            "pools, or give it fewer monitors",
-            pool->name, checks, GTM_OBS_BYTES_MAX >> 10);
-}
-
 static void check_pool(struct gtm_parse *p, const struct gtm_intent *intent,
                        const struct gtm_pool *pool)
 {
@@ -166,7 +147,6 @@ static void check_pool(struct gtm_parse *p, const struct gtm_intent *intent,
         note_unwatched(p, intent, pool);
     if (pool->monitors_count > 0)
         warn_unchecked(p, pool);
-    warn_observations(p, intent, pool);
     if (pool->spill_high > 0)
         warn_spillover(p, intent, pool);
     if (weight == 0)

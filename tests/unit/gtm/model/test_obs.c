@@ -296,7 +296,7 @@ static void test_evidence_is_dropped_first(void **state)
     for (size_t i = 0; i < COUNT; i++)
         snprintf(names[i], 64, "%063zu", i);
     buf.len = 7;
-    assert_int_equal(gtm_obs_print(&obs, &buf), GTM_ELIMIT);
+    assert_int_equal(gtm_obs_print(&obs, &buf), GTM_ELIMIT); /* no pool has so many names */
     assert_int_equal(buf.len, 7);
     assert_string_equal(buf.data, "before ");
     obs.count = GTM_OBS_SLOTS_MAX + 1;
@@ -439,6 +439,56 @@ static void test_struggles_are_read_again(void **state)
     gtm_obs_fini(&obs);
 }
 
+static void the_largest_pool_fits(void **state)
+{
+    enum { MONITORS = 16, GROUP = GTM_POOL_ENDPOINTS_MAX, MOST = MONITORS * 2 * GROUP };
+    static const uint8_t healths[] = {GTM_HEALTH_DOWN, GTM_HEALTH_UP, GTM_HEALTH_UNKNOWN};
+    static char names[GROUP][GTM_NAME_MAX + 1];
+    static struct gtm_obs_slot slots[MOST];
+    struct gtm_obs obs = {.region = "r", .slots = slots}, again;
+    struct gtm_buf buf = {0};
+    for (size_t i = 0; i < GROUP; i++)
+        snprintf(names[i], sizeof(names[i]), "%063zu", i);
+    for (size_t i = 0; i < MOST; i++)
+        if (i % 101 != 0) /* those have no address of the family */
+            slots[obs.count++] = (struct gtm_obs_slot){.endpoint = names[i % GROUP],
+                                                       .monitor = names[i / GROUP / 2],
+                                                       .family = (uint8_t)(i / GROUP % 2),
+                                                       .health = healths[i % 3],
+                                                       .content = i % 6 == 0,
+                                                       .pretended = i % 6 == 1};
+    assert_int_equal(gtm_obs_print(&obs, &buf), GTM_OK);
+    assert_non_null(strstr(buf.data, "\"m\":{},")); /* for the previous release */
+    assert_int_equal(gtm_obs_parse(buf.data, buf.len, &again, NULL), GTM_OK);
+    assert_int_equal(again.count, obs.count);
+    for (size_t i = 0; i < obs.count; i++) {
+        const struct gtm_obs_slot *a = &slots[i], *b = &again.slots[i];
+        assert_string_equal(a->endpoint, b->endpoint);
+        assert_string_equal(a->monitor, b->monitor);
+        assert_true(a->family == b->family && a->health == b->health);
+        assert_true(a->content == b->content && a->pretended == b->pretended);
+    }
+    gtm_obs_fini(&again);
+    gtm_buf_fini(&buf);
+}
+
+static void damaged_packing_is_refused(void **state)
+{
+    static const char *const rests[] = {"[\"a\"],\"packed\":{\"w\":{\"4\":\"uu\"}}",
+                                        "[\"a\"],\"packed\":{\"w\":{\"4\":\"x\"}}",
+                                        "[\"a\"],\"packed\":{\"w\":{\"4\":1}}",
+                                        "[1],\"packed\":{\"w\":{\"4\":\"u\"}}",
+                                        "[\"a\",\"a\"],\"packed\":{\"w\":{\"4\":\"ud\"}}",
+                                        "\"a\",\"packed\":{\"w\":{\"4\":\"u\"}}"};
+    for (size_t i = 0; i < sizeof(rests) / sizeof(rests[0]); i++) {
+        struct gtm_obs obs;
+        char text[200];
+        snprintf(text, sizeof(text),
+                 "{\"v\":1,\"region\":\"r\",\"at\":1,\"seq\":1,\"m\":{},\"names\":%s}", rests[i]);
+        assert_int_equal(gtm_obs_parse(text, strlen(text), &obs, NULL), GTM_EPARSE);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -453,6 +503,8 @@ int main(void)
         cmocka_unit_test(test_too_much_text),
         cmocka_unit_test(test_without_memory),
         cmocka_unit_test(test_a_long_run_of_one_evidence_is_said_once),
+        cmocka_unit_test(the_largest_pool_fits),
+        cmocka_unit_test(damaged_packing_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

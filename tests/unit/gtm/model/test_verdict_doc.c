@@ -496,6 +496,47 @@ static void test_local_verdicts_never_cost_the_global_one(void **state)
     gtm_free(text);
 }
 
+/* With the longest names, all addresses recovering, and weights of ever more policies. */
+static void the_largest_pool_fits(void **state)
+{
+    enum { NAMES = GTM_POOL_ENDPOINTS_MAX, ADDRESSES = 2 * NAMES, BALANCED = 4 * NAMES };
+    static char names[NAMES][GTM_NAME_MAX + 1];
+    static struct gtm_verdict_address a[ADDRESSES];
+    static struct gtm_verdict_weight weights[BALANCED];
+    for (size_t i = 0; i < NAMES; i++)
+        snprintf(names[i], sizeof(names[i]), "%063zu", i);
+    for (size_t i = 0; i < ADDRESSES; i++)
+        a[i] = (struct gtm_verdict_address){
+            .endpoint = names[i / 2],
+            .family = (uint8_t)(i % 2),
+            .health = GTM_HEALTH_DEGRADED,
+            .quorum = 1,
+            .held = true,
+            .share = 999,
+            .since_ms = 1800000000000,
+            .cause = "",
+            .recovery = {2, 1800000000000, 1000.0 / 3, 1800000000000, 12, 1, 999, 1, 2, 100},
+            .recovery_count = GTM_VERDICT_NUMBERS};
+    for (size_t i = 0; i < BALANCED; i++)
+        weights[i] = (struct gtm_verdict_weight){names[i / NAMES], names[i % NAMES], 100};
+    struct gtm_verdict_doc doc = {.by = "n",
+                                  .addresses = a,
+                                  .count = ADDRESSES,
+                                  .weights = weights},
+                           again;
+    for (; doc.weights_count <= BALANCED; doc.weights_count += BALANCED) {
+        struct gtm_error err;
+        char *text = print(&doc);
+        assert_int_equal(parse(text, &again, &err), GTM_OK);
+        assert_int_equal(again.count, ADDRESSES);
+        const struct gtm_verdict_address *last = &again.addresses[ADDRESSES - 1];
+        assert_true(last->health == GTM_HEALTH_DEGRADED && last->share == 999 && last->held);
+        assert_true(last->recovery[0] == 2 && last->recovery[6] == 999);
+        gtm_verdict_doc_fini(&again);
+        gtm_free(text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -511,6 +552,7 @@ int main(void)
         cmocka_unit_test(test_what_cannot_be_written),
         cmocka_unit_test(test_without_memory),
         cmocka_unit_test(test_a_long_run_of_one_cause_is_said_once),
+        cmocka_unit_test(the_largest_pool_fits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
