@@ -8,8 +8,10 @@
 #include "gtm/base/scrub.h"
 #include "gtm/config/trial/trial.h"
 #include "gtm/model/revision/intent_diff.h"
+#include "gtm/model/revision/intent_files.h"
 #include "gtm/model/revision/manifest.h"
 #include "policies/failover/domain.h"
+#include "policies/used.h"
 
 #include <malloc.h>
 #include <stdio.h>
@@ -93,6 +95,7 @@ struct validate_job {
     char *text, *path;
     size_t len;
     uint64_t revision;
+    bool in_cluster;
 };
 
 static void validate_fini(void *arg)
@@ -115,9 +118,13 @@ static void validate_work(void *arg)
     else
         gtm_diags_add(&diags, GTM_SEV_ERROR, job->path, 0, 0, "%s", err.text);
     struct gtm_json *item = gtm_json_object();
-    if (intent)
+    struct gtm_file_names names = {0};
+    if (intent && job->in_cluster && gtm_file_names_main(&names, job->text, job->len, &err))
+        gtm_diags_add(&diags, GTM_SEV_ERROR, job->path, 0, 0, "%s", err.text);
+    gtm_file_names_fini(&names);
+    if (intent && policy_check_used(intent, &diags))
         policy_fates_warn(intent, &diags);
-    gtm_json_add_bool(item, "valid", intent != NULL);
+    gtm_json_add_bool(item, "valid", intent && !diags.errors);
     gtm_json_add_i64(item, "errors", (int64_t)diags.errors);
     gtm_json_add_i64(item, "warnings", (int64_t)diags.warnings);
     gtm_json_add(item, "diagnostics", gtm_api_diags(NULL, &diags, GTM_API_FILES_SENT));
@@ -169,6 +176,7 @@ void gtm_api_post_config_validate(struct gtm_api_req *req)
         job->path =
             gtm_strdup(d->now->node->has_etcd ? GTM_MANIFEST_MAIN : d->now->node->cluster_file);
         job->len = len;
+        job->in_cluster = d->now->node->has_etcd;
         job->revision = gtm_publisher_revision(d->publisher);
     }
     if (!job || !job->text || !job->path) {

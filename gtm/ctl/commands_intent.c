@@ -24,10 +24,12 @@ static const struct ctl_option opt_expect[] = {
     COUNT("--expect-rev", "REV", expect_rev, 0, 9999999999,
           "Proceed only if this revision is active; otherwise exit with status 6"),
     {0}};
-static const struct ctl_option opt_signed[] = {
+static const struct ctl_option opt_validate[] = {
     SWITCH("--allow-signed", allow_signed,
            "Accept zone files that contain DNSSEC signatures, as an active configuration may have "
            "them"),
+    SWITCH("--standalone", standalone,
+           "Accept files that only a standalone node can use, such as those outside the folder"),
     {0}};
 static const struct ctl_option opt_to[] = {
     COUNT("--to", "REV", to, 1, 9999999999, "Go back to this revision"), {0}};
@@ -114,10 +116,12 @@ static const struct ctl_command rows[] = {
      "Example:\n"
      "    gtmctl explain www.example.com A --client 203.0.113.0/24\n",
      .run = ctl_explain},
-    {"validate", NULL, "[FILE]", 0, 1, OPTIONS(OUT, ctl_opt_file, opt_signed),
+    {"validate", NULL, "[FILE]", 0, 1, OPTIONS(OUT, ctl_opt_file, opt_validate),
      "Check a cluster configuration and its zones, without gtmd",
      "  The command reports all errors at once, each as file:line:column. The exit status is 1 "
-     "if there is any error.\n",
+     "if there is any error. It also refuses files that apply cannot upload, unless the "
+     "node.yaml beside the file is that of a standalone node. What depends on a node or on the "
+     "active revision is found only by gtmctl diff.\n",
      .run = ctl_validate},
     {"apply", NULL, "[FILE]", 0, 1, OPTIONS(CHANGE, ctl_opt_file, opt_pipeline, opt_sign_off),
      "Apply a configuration to the whole cluster, all or nothing",

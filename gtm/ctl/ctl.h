@@ -69,7 +69,7 @@ struct ctl {
 
     enum ctl_output output;
     bool output_given, no_headers, no_colour, colour;
-    bool allow_mass_delete, allow_signed, keep, now;
+    bool allow_mass_delete, allow_signed, standalone, keep, now;
     bool browser, device; /* how to log in */
     const char *dir;      /* where files are written to */
     /* Of an intent that was sent: its file and folder here. The answer calls it cluster.yaml. */

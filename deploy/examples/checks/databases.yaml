@@ -3,7 +3,7 @@
 # postgresql, mysql, redis: the server accepts a login, has the right role, is not too far behind, and answers a query.
 # When: something other than gtm fails the database over, and a name is to follow the primary or the current standbys.
 # Watch: max_lag of PostgreSQL needs GRANT pg_read_all_stats TO watcher, and is surest when its monitor also sees the primary.
-# Check it with: gtmctl validate -f databases.yaml
+# Check it with: gtmctl validate --standalone -f databases.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:

@@ -4,7 +4,7 @@
 # knows.
 # When: the endpoints are resolvers or name servers themselves; an open port 53 says little.
 # Watch: the details in gtmctl health list: "rcode SERVFAIL, wanted NOERROR" means that the server answered, unlike a timeout.
-# Check it with: gtmctl validate -f dns.yaml
+# Check it with: gtmctl validate --standalone -f dns.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:

@@ -5,7 +5,7 @@
 # When: no other kind can tell, such as the length of a queue. It costs a process each time: use long intervals.
 # Watch: gtm_health_exec_waiting (64 run at a time), and gtmctl health list: a program that may not be run (group or
 #   others can write to it or its folder; see gtmd(8)) leaves the health as it was.
-# Check it with: gtmctl validate -f exec.yaml
+# Check it with: gtmctl validate --standalone -f exec.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:

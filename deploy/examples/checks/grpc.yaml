@@ -4,7 +4,7 @@
 # TLS.
 # When: the service speaks gRPC and reports its own health that way.
 # Watch: the service's name. A name that the server does not know gives NOT_FOUND, which counts as down.
-# Check it with: gtmctl validate -f grpc.yaml
+# Check it with: gtmctl validate --standalone -f grpc.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:

@@ -7,7 +7,7 @@
 # When: always, where there is HTTP. Request a page that uses what the service depends on, and nothing more.
 # Watch: gtmctl health list for the details; gtm_health_checks_total by result. If a page fails everywhere at once,
 #   `panic` keeps the endpoints in the answers (see ../policies/recovery.yaml).
-# Check it with: gtmctl validate -f http.yaml
+# Check it with: gtmctl validate --standalone -f http.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:

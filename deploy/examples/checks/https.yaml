@@ -5,7 +5,7 @@
 # When: users connect over HTTPS. An expired certificate is an outage that a plain http check does not see.
 # Watch: gtmctl health list says what is wrong with a certificate. `expires` removes a server before its users notice, so
 #   make sure that other servers are left, and watch the dates.
-# Check it with: gtmctl validate -f https.yaml
+# Check it with: gtmctl validate --standalone -f https.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:

@@ -5,7 +5,7 @@
 # When: no other check is possible, or to tell a dead host from a dead service.
 # Watch: gtmd needs a group in net.ipv4.ping_group_range or CAP_NET_RAW; without either, the check cannot be made, the
 #   health stays, and gtmctl health list says so. See gtmd(8).
-# Check it with: gtmctl validate -f icmp.yaml
+# Check it with: gtmctl validate --standalone -f icmp.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:

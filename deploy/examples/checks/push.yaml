@@ -8,7 +8,7 @@
 #   ({"status": "down"}).
 # Watch: gtm_push_refused_total by reason shows wrong tokens; gtm_push_heartbeats_total. If the network is cut, all
 #   endpoints fall silent at once, so choose all_down with care.
-# Check it with: gtmctl validate -f push.yaml
+# Check it with: gtmctl validate --standalone -f push.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:

@@ -5,7 +5,7 @@
 # When: parts of a service may fail without making it useless.
 # Watch: the word degraded in gtmctl endpoint list. With one endpoint per region, a degraded one still gets all users
 #   of `nearest`, because weights only apply among equally preferred endpoints.
-# Check it with: gtmctl validate -f several.yaml
+# Check it with: gtmctl validate --standalone -f several.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:

@@ -4,7 +4,7 @@
 # answer must contain it. Without either, an accepted connection is enough.
 # When: protocols without a check of their own: mail, Redis, MQTT.
 # Watch: a server whose program hangs still accepts connections, so check for a response too.
-# Check it with: gtmctl validate -f tcp.yaml
+# Check it with: gtmctl validate --standalone -f tcp.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:

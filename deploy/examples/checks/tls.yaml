@@ -3,7 +3,7 @@
 # tls: a handshake with a valid certificate. With `send` and `expect.body`, it also checks a response, as tcp does.
 # When: protocols over TLS that are not HTTP, and names whose certificate matters.
 # Watch: gtmctl health list says what is wrong: the name, the chain or the date. `insecure` checks none of these.
-# Check it with: gtmctl validate -f tls.yaml
+# Check it with: gtmctl validate --standalone -f tls.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:

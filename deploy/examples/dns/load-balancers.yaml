@@ -3,7 +3,7 @@
 # Endpoints by name: gtm looks up their addresses, checks each, and answers with the healthy ones, also at the apex.
 # When: a region stands behind a cloud load balancer, or its servers are registered in Consul or Kubernetes.
 # Watch: gtmctl endpoint list shows the addresses and their age. NameNotResolved says that gtm is keeping the last ones.
-# Check it with: gtmctl validate -f load-balancers.yaml
+# Check it with: gtmctl validate --standalone -f load-balancers.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

@@ -6,7 +6,7 @@
 # When: a second provider should hold the zone, as a last resort or for its static part.
 # Watch: gtm_dns_transfers_out_total, gtm_zone_serial; ZoneSerial in gtmctl problems says that a file changed and its
 #   serial did not, so that no secondary fetches it.
-# Check it with: gtmctl validate -f primary.yaml
+# Check it with: gtmctl validate --standalone -f primary.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

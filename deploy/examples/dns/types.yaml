@@ -5,7 +5,7 @@
 # When: services are found by SRV, browsers should learn h3 and addresses at once (HTTPS), or the service lives at a
 #   CDN (CNAME).
 # Watch: SRV, HTTPS and CNAME need `host` in every endpoint that is to answer; checks go to the addresses.
-# Check it with: gtmctl validate -f types.yaml
+# Check it with: gtmctl validate --standalone -f types.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

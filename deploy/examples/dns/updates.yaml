@@ -4,7 +4,7 @@
 # neither the file's records nor the names that policies answer.
 # When: certificates by DNS-01 (cert-manager, certbot, lego), records from Terraform (updates.tf) or octoDNS (octodns.yml).
 # Watch: gtm_dns_updates_total; UpdateRefused in gtmctl problems says why a client was refused.
-# Check it with: gtmctl validate -f updates.yaml
+# Check it with: gtmctl validate --standalone -f updates.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

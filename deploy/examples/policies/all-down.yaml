@@ -8,7 +8,7 @@
 # When: always. Decide for each policy which choice does the least harm.
 # Watch: PoolDown in gtmctl problems says which policies now do what; gtm_dns_fail_open_tables and
 #   gtm_dns_fail_closed_tables.
-# Check it with: gtmctl validate -f all-down.yaml
+# Check it with: gtmctl validate --standalone -f all-down.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

@@ -3,7 +3,7 @@
 # autoshift: the users of an impaired region go to their next region, as far as that has headroom, and return by themselves.
 # When: a region can fail a part of its requests while its health checks pass. It is on because the monitor reads `load`.
 # Watch: the problem RegionImpaired. Five per cent of the users stay. Errors that all regions share move nobody.
-# Check it with: gtmctl validate -f autoshift.yaml
+# Check it with: gtmctl validate --standalone -f autoshift.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

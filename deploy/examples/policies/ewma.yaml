@@ -4,7 +4,7 @@
 # When: load is uneven and noisy, and both numbers are reported.
 # Watch: gtmctl explain for the weights. At most 5 % of users move in 10 s, and none move while all endpoints
 #   are within 20 % of their target share.
-# Check it with: gtmctl validate -f ewma.yaml
+# Check it with: gtmctl validate --standalone -f ewma.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

@@ -4,7 +4,7 @@
 # When: one place serves and others stand by, as with a database behind it.
 # Watch: the failback. With `failback: {mode: manual}` in the pool (see recovery.yaml), an operator decides it. The
 #   shorter the TTL, the sooner users follow.
-# Check it with: gtmctl validate -f failover.yaml
+# Check it with: gtmctl validate --standalone -f failover.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

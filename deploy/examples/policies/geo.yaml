@@ -6,7 +6,7 @@
 # When: laws, contracts or network paths decide, not distance.
 # Watch: gtmctl explain NAME --client NETWORK says which rule matched; gtmctl geo lookup ADDRESS what the database
 #   knows. Subdivisions need a City database, AS numbers one that has them.
-# Check it with: gtmctl validate -f geo.yaml
+# Check it with: gtmctl validate --standalone -f geo.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

@@ -6,7 +6,7 @@
 # When: you measure your users' latency, and it does not follow the distance.
 # Watch: gtmctl explain shows the times that decided. Keep the table up to date. A wrong line makes the reload fail,
 #   and the error gives the line's number.
-# Check it with: gtmctl validate -f latency.yaml
+# Check it with: gtmctl validate --standalone -f latency.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

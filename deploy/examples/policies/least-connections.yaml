@@ -6,7 +6,7 @@
 # When: connections are long and unequal: websockets, streams, games.
 # Watch: gtm_health_load_errors_total: an endpoint whose report cannot be read keeps its weight. Users follow a change
 #   only after the TTL, so keep it short.
-# Check it with: gtmctl validate -f least-connections.yaml
+# Check it with: gtmctl validate --standalone -f least-connections.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

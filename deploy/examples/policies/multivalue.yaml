@@ -3,7 +3,7 @@
 # multivalue: up to `answers` healthy addresses in one answer; the client tries one after the other.
 # When: clients retry (browsers do) and all addresses are about equally good.
 # Watch: the size of the answers; no region is preferred.
-# Check it with: gtmctl validate -f multivalue.yaml
+# Check it with: gtmctl validate --standalone -f multivalue.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

@@ -4,7 +4,7 @@
 # unknown get the regions in the order of `default`, which is the order above when it is left out.
 # When: the same service runs in several places and users should go to the closest: the usual case.
 # Watch: gtmctl geo status: without a database everybody gets the default order. gtmctl explain says the distances.
-# Check it with: gtmctl validate -f nearest.yaml
+# Check it with: gtmctl validate --standalone -f nearest.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

@@ -5,7 +5,7 @@
 # region.
 # When: one rule decides where and another how, such as a canary on one continent.
 # Watch: gtmctl explain walks through all of them, step by step.
-# Check it with: gtmctl validate -f nested.yaml
+# Check it with: gtmctl validate --standalone -f nested.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

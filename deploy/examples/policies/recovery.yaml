@@ -6,7 +6,7 @@
 #   break the check everywhere (panic).
 # Watch: the column WHY of gtmctl endpoint list; PanicHeld in gtmctl problems is critical: a check or a release is
 #   wrong. An endpoint that is held back serves at once if no other endpoint of its pool can.
-# Check it with: gtmctl validate -f recovery.yaml
+# Check it with: gtmctl validate --standalone -f recovery.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

@@ -5,7 +5,7 @@
 # When: endpoints differ in strength and nobody keeps their weights up to date.
 # Watch: the check's own time includes the distance from gtmd, so between regions, report the time that users see.
 #   gtm_health_check_duration_seconds.
-# Check it with: gtmctl validate -f response-time.yaml
+# Check it with: gtmctl validate --standalone -f response-time.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

@@ -5,7 +5,7 @@
 # When: a region can be full before it is broken.
 # Watch: events of type Spillover. Without fresh reports, the overflow stays as it is. If all regions are full, there is none.
 #   Users follow a change only after the TTL.
-# Check it with: gtmctl validate -f spillover.yaml
+# Check it with: gtmctl validate --standalone -f spillover.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

@@ -5,7 +5,7 @@
 # When: sessions or caches live on one server.
 # Watch: a network behind one big resolver moves as one, unless it sends the client's subnet. Adding an endpoint
 #   moves about 1 in n + 1.
-# Check it with: gtmctl validate -f sticky.yaml
+# Check it with: gtmctl validate --standalone -f sticky.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

@@ -5,7 +5,7 @@
 # When: a new version gets a few users first, or sites of unequal size share the users.
 # Watch: the shares are shares of answers, and big resolvers cache one answer for many users, so allow some minutes. A user may
 #   switch between targets; use sticky to prevent that.
-# Check it with: gtmctl validate -f weighted.yaml
+# Check it with: gtmctl validate --standalone -f weighted.yaml
 regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}

@@ -4,7 +4,7 @@
 # replication lag is known, and at most five minutes. The program s3-lag in this folder measures that lag.
 # When: a region's failover includes object storage. The guide is docs/guides/storage.md.
 # Watch: gtmctl signal list; gtmctl plan list
-# Check it with: gtmctl validate -f cluster.yaml
+# Check it with: gtmctl validate --standalone -f cluster.yaml
 regions:
   - {name: eu-west, location: [53.3, -6.3]}
   - {name: us-east, location: [38.9, -77.0]}

@@ -8,23 +8,11 @@
 #include "gtm/model/intent_later.h"
 #include "gtm/traffic/publish/accepted.h"
 #include "gtm/traffic/publish/publish_int.h"
+#include "policies/used.h"
 
 #include <string.h>
 
 #define GROUP_TTL_S 1 /* of a group's name that says nothing else */
-
-static bool policy_fine(struct gtm__work *w, unsigned policy)
-{
-    const struct gtm_intent *intent = w->out->intent;
-    struct gtm_error err = {0};
-    if (w->checked[policy] == 0) {
-        w->checked[policy] = policy_check(intent, policy, &err) == GTM_OK ? 1 : 2;
-        if (w->checked[policy] == 2)
-            gtm_diags_add(w->diags, GTM_SEV_ERROR, intent->path, intent->policies[policy].pos.line,
-                          intent->policies[policy].pos.col, "%s", err.text);
-    }
-    return w->checked[policy] == 1;
-}
 
 static void key_text(struct gtm_buf *key, const char *text)
 {
@@ -117,8 +105,6 @@ static int add_table(struct gtm__work *w, const struct gtm_zone_conf *zone,
     *ret_table = GTM__TABLE_LATER;
     if (name->alias)
         return GTM_OK;
-    if (name->has_policy && !policy_fine(w, name->policy))
-        return GTM_EINVAL;
     table.ttl_s = name->has_ttl      ? name->ttl_s
                   : name->has_policy ? w->out->intent->policies[name->policy].ttl_s
                                      : GROUP_TTL_S;
@@ -127,14 +113,12 @@ static int add_table(struct gtm__work *w, const struct gtm_zone_conf *zone,
     return gtm__table_add(w, &table, ret_table);
 }
 
-/* False when anything is wrong; all policies are still checked. */
 static bool collect_tables(struct gtm__work *w)
 {
     const struct gtm_intent *intent = w->out->intent;
-    bool fine = true;
+    bool fine = policy_check_used(intent, w->diags);
     w->table_of = gtm_calloc(intent->zones_count, sizeof(*w->table_of));
-    w->checked = gtm_calloc(intent->policies_count, 1);
-    if (!w->table_of || !w->checked)
+    if (!w->table_of)
         goto nomem;
     for (size_t z = 0; z < intent->zones_count; z++) {
         const struct gtm_zone_conf *zone = &intent->zones[z];
@@ -142,7 +126,8 @@ static bool collect_tables(struct gtm__work *w)
         if (!w->table_of[z])
             goto nomem;
         for (size_t n = 0; n < zone->names_count; n++) {
-            int rc = add_table(w, zone, &zone->names[n], &w->table_of[z][n]);
+            w->table_of[z][n] = GTM__TABLE_LATER; /* the zones are still checked */
+            int rc = fine ? add_table(w, zone, &zone->names[n], &w->table_of[z][n]) : GTM_EINVAL;
             if (rc == GTM_ENOMEM)
                 goto nomem;
             fine &= rc == GTM_OK;
@@ -371,7 +356,6 @@ struct gtm_compiled *gtm_compile_accepted(const struct gtm_intent *intent,
     w.out->known_dir = NULL;
     keep_table_of(&w);
     fine = fine && gtm__bunches_make(w.out, diags) && gtm__variants_check(w.out, diags);
-    gtm_free(w.checked);
     gtm__intern_fini(&w.tables);
     gtm_buf_fini(&w.key);
     if (!fine) {

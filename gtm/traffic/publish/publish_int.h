@@ -240,7 +240,6 @@ struct gtm__work {
     struct gtm__intern tables;          /* number = table */
     struct gtm_buf key;                 /* scratch */
     uint32_t **table_of;                /* [zone][name]; GTM__TABLE_LATER for aliases */
-    uint8_t *checked;                   /* by policy: 1 = fine, 2 = refused */
     bool nomem;
     bool faults_only; /* nothing is in force yet: also aliases that lead nowhere stop nothing */
     bool proposed;    /* the intent is not in force yet: an alias that can never answer stops it */

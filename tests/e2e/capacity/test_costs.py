@@ -49,7 +49,8 @@ def test_a_wrong_catalogue_is_refused_but_not_what_the_release_took(files):
     (files / "prices.csv").write_text("m5.xlarge 0.192\n")
     assert "will have no instance mix" in ctl("validate", "-f", files / "cluster.yaml")
     (files / "prices.csv").unlink()
-    assert "will have no instance mix" in ctl("validate", "-f", files / "cluster.yaml")
+    assert "will have no instance mix" in ctl("validate", "--standalone", "-f", files / "cluster.yaml")
+    assert "apply refuses this" in ctl("validate", "-f", files / "cluster.yaml", code=1)
 
 
 def test_a_mix_from_files_and_its_ways_out(files):

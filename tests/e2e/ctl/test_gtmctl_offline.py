@@ -74,7 +74,7 @@ def intents():
 
 @pytest.mark.parametrize("path", intents(), ids=lambda p: str(p.relative_to(EXAMPLES)))
 def test_examples_are_valid(path):
-    done = run("validate", "-f", str(path), "-o", "json")
+    done = run("validate", "-f", str(path), "-o", "json", *["--standalone"] * ("validate --standalone" in path.read_text()))
     item = json.loads(done.out)["item"]
     assert done.code == 0 and item["warnings"] == 0, done.err
     if path.parent != EXAMPLES:
