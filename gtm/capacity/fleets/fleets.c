@@ -10,6 +10,7 @@
 #include "gtm/cluster/cluster.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/tables/intent_waiting.h"
+#include "gtm/model/totals.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -258,7 +259,7 @@ static int init_fleet(struct gtm_fleets *fleets, size_t index, const struct gtm_
         snprintf(fleet->conf_error, sizeof(fleet->conf_error),
                  "all scaling targets together run in more than %d places, so this one gets no "
                  "minimum replicas",
-                 FLEETS_SITES_MAX);
+                 GTM_FLEET_SITES_MAX);
         count = 0;
     }
     *sites_left -= count;
@@ -277,7 +278,7 @@ static int init_fleet(struct gtm_fleets *fleets, size_t index, const struct gtm_
 
 static int init_fleets(struct gtm_fleets *fleets)
 {
-    size_t sites_left = FLEETS_SITES_MAX;
+    size_t sites_left = GTM_FLEET_SITES_MAX;
     if (!fleets->intent->fleets_count)
         return GTM_OK;
     fleets->all = gtm_calloc(fleets->intent->fleets_count, sizeof(*fleets->all));

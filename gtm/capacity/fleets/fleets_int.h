@@ -29,7 +29,6 @@
 #define FLEETS_REPORT       "fleet/"
 #define FLEETS_EVERYWHERE   "*" /* in place of a region */
 #define FLEETS_KEY_BYTES    160
-#define FLEETS_SITES_MAX    5000 /* of all fleets together */
 #define FLEETS_TEXT_BYTES   640
 #define FLEETS_MINUTE_MS    INT64_C(60000)
 #define FLEETS_HOUR_MS      INT64_C(3600000)

@@ -4,12 +4,15 @@
  */
 #include "gtm/failover/groups/groups_int.h"
 #include "gtm/model/fate.h"
+#include "gtm/model/totals.h"
 
 #include <arpa/inet.h>
 #include <libpq-fe.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+static_assert(REPL_MEMBERS_MAX == GTM_AGENT_MEMBERS_MAX);
 
 /* NULL: not given. */
 static const char *find_option(const PQconninfoOption *options, const char *keyword)

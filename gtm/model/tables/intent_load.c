@@ -120,6 +120,8 @@ static void parse_root(struct gtm_parse *p, struct gtm_intent *intent,
         gtm_check_load_sources(p, intent);
     gtm_check_plans_values(p, root);
     gtm_check_drills(p, root);
+    if (!p->nomem && p->diags->errors == 0)
+        gtm_check_totals(p, intent, root);
     if (!p->nomem && !gtm_intent_list_inactive(intent))
         p->nomem = true;
     for (size_t i = 0; i < intent->pools_count; i++)

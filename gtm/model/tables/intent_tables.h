@@ -93,6 +93,9 @@ void gtm_check_families(struct gtm_parse *p, const struct gtm_intent *intent);
 /* Vantages and failure domains: what the loss of one leaves. */
 void gtm_check_placement(struct gtm_parse *p, const struct gtm_intent *intent,
                          const struct gtm_yaml_node *root);
+/* Only for a configuration without errors, whose references all hold. */
+void gtm_check_totals(struct gtm_parse *p, const struct gtm_intent *intent,
+                      const struct gtm_yaml_node *root);
 void gtm_check_drill(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj);
 void gtm_check_drills(struct gtm_parse *p, const struct gtm_yaml_node *root);
 /* Has any monitor of the pool a pointer to this load? */

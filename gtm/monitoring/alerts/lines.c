@@ -7,9 +7,12 @@
 
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/totals.h"
 
 #include <stdio.h>
 #include <string.h>
+
+static_assert(ALERTS__LINES_MAX == GTM_RECEIVERS_MAX);
 
 #define READ_MS       30000 /* files are read again; a missing key is found before it is needed */
 #define READ_WRONG_MS 2000

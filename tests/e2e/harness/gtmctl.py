@@ -26,9 +26,9 @@ def at_once(args):
     return (*args, "--now") if at < len(args) and args[at] in ("apply", "rollback", "delete") else args
 
 
-def run(*args, env=None, stdin="", cwd=None, steps=False, program=GTMCTL):
+def run(*args, env=None, stdin="", cwd=None, steps=False, program=GTMCTL, timeout_s=60):
     args = args if steps else at_once(args)
-    return Ran(subprocess.run([program, *args], input=stdin, capture_output=True, text=True, timeout=60, check=False,
+    return Ran(subprocess.run([program, *args], input=stdin, capture_output=True, text=True, timeout=timeout_s, check=False,
                               env={**ENV, **(env or {})}, cwd=cwd))
 
 
