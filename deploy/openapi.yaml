@@ -350,6 +350,11 @@ paths:
       summary: "End the wait of a recovered endpoint (hold, flap penalty, manual failback), so that it ramps up from now"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       responses: {"200": {$ref: "#/components/responses/Endpoint"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /endpoints:
+    get:
+      summary: "The endpoints of all pools in the order of the file, or only those of one region"
+      parameters: [{name: region, in: query, schema: {type: string}}, {$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/after"}]
+      responses: {"200": {$ref: "#/components/responses/EndpointList"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}}
   /health:
     get:
       summary: "Every health check (endpoint, address family, monitor) with its result"

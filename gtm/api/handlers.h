@@ -96,6 +96,7 @@ void gtm_api_plan_resume_or_abort(struct gtm_api_req *req, const struct gtm_oper
 void gtm_api_get_pools(struct gtm_api_req *req);
 void gtm_api_get_pool(struct gtm_api_req *req);
 void gtm_api_get_endpoints(struct gtm_api_req *req);
+void gtm_api_get_all_endpoints(struct gtm_api_req *req);
 void gtm_api_get_endpoint(struct gtm_api_req *req);
 void gtm_api_put_pool_admin(struct gtm_api_req *req);
 void gtm_api_put_endpoint_admin(struct gtm_api_req *req);

@@ -129,6 +129,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      GTM_API_OPERATOR, NULL, "Order a state for one endpoint", 0},
     {GTM_API_POST, V1 "/pools/{pool}/endpoints/{endpoint}/resume", gtm_api_post_endpoint_resume,
      GTM_API_OPERATOR, NULL, "End the wait of a recovered endpoint", 0},
+    {GTM_API_GET, V1 "/endpoints", gtm_api_get_all_endpoints, GTM_API_VIEWER, "region limit after",
+     "The endpoints of all pools", 0},
     {GTM_API_GET, V1 "/regions", gtm_api_get_regions, GTM_API_VIEWER, NULL,
      "Regions with their health", 0},
     {GTM_API_GET, V1 "/regions/{region}", gtm_api_get_region, GTM_API_VIEWER, NULL, "One region",

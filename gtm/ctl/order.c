@@ -266,7 +266,8 @@ const struct ctl_column ctl_endpoint_columns[] = {
     {"WHY", "/addresses/0/share_reason", CTL_COL_LINE, false, false},
     {0}};
 
-int ctl_all_endpoints(struct ctl *ctl, const char *region, struct gtm_json *items)
+/* For gtmd 0.3.0, which lacks /endpoints. */
+static int get_pool_by_pool(struct ctl *ctl, const char *region, struct gtm_json *items)
 {
     struct gtm_json *pools = NULL;
     int rc = ctl_get(ctl, ctl_path("/api/v1/pools"), &pools);
@@ -283,4 +284,35 @@ int ctl_all_endpoints(struct ctl *ctl, const char *region, struct gtm_json *item
     }
     gtm_json_free(pools);
     return rc;
+}
+
+static int get_pages(struct ctl *ctl, const char *region, struct gtm_json *items)
+{
+    int64_t after = 0;
+    int rc;
+
+    do {
+        struct gtm_json *page = NULL;
+        char *path = ctl_query(ctl_path("/api/v1/endpoints?limit=10000"), "region", region);
+        rc = ctl_get(ctl, ctl_query_number(path, "after", after), &page);
+        EACH_ITEM(e, gtm_json_get(page, "items"))
+            gtm_json_append(items, gtm_json_copy(e));
+        after = gtm_json_i64(page, "next", 0);
+        gtm_json_free(page);
+    } while (after > 0);
+    return rc;
+}
+
+int ctl_all_endpoints(struct ctl *ctl, const char *region, struct gtm_json *items)
+{
+    struct gtm_json *routes = NULL;
+    int rc = ctl_get(ctl, ctl_path("/api/v1/routes"), &routes);
+    bool has_route = false;
+
+    EACH_ITEM(route, gtm_json_get(routes, "items"))
+        has_route |= gtm_json_is(route, "path", "/api/v1/endpoints");
+    gtm_json_free(routes);
+    if (rc != CTL_OK)
+        return rc;
+    return has_route ? get_pages(ctl, region, items) : get_pool_by_pool(ctl, region, items);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /pools and /regions. See deploy/openapi.yaml.
+ * /pools, /endpoints and /regions. See deploy/openapi.yaml.
  */
 #include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
@@ -9,14 +9,23 @@
 
 /* --- lists --- */
 
-enum list_what { LIST_POOLS, LIST_POOL, LIST_ENDPOINTS, LIST_REGIONS, LIST_TRAFFIC };
+enum list_what {
+    LIST_POOLS,
+    LIST_POOL,
+    LIST_ENDPOINTS,
+    LIST_ALL_ENDPOINTS,
+    LIST_REGIONS,
+    LIST_TRAFFIC
+};
 
 struct list_job {
-    struct gtm_facts *facts;
+    const struct gtm_facts *facts;
+    struct gtm_facts *clone; /* for a helper thread; NULL: the list is built at once */
     uint64_t revision;
     enum list_what what;
     size_t pool;
-    struct gtm_api_page page;      /* of pools */
+    int region;                    /* of all endpoints; -1: any */
+    struct gtm_api_page page;      /* of pools, and of all endpoints */
     struct gtm_picture *picture;   /* of regions; may be NULL */
     struct gtm_measured *measured; /* the same */
 };
@@ -24,7 +33,7 @@ struct list_job {
 static void list_fini(void *arg)
 {
     struct list_job *job = arg;
-    gtm_facts_free(job->facts);
+    gtm_facts_free(job->clone);
     gtm_picture_unref(job->picture);
     gtm_free(job->measured);
     gtm_free(job);
@@ -53,6 +62,20 @@ static char *list_regions(const struct list_job *job)
         gtm_api_list_root(traffic ? "TrafficList" : "RegionList", job->revision, items));
 }
 
+static char *list_all_endpoints(const struct list_job *job)
+{
+    const struct gtm_intent *intent = job->facts->intent;
+    struct gtm_api_items items;
+    gtm_api_items_begin(&items, "EndpointList", job->revision, &job->page);
+    for (size_t p = 0; p < intent->pools_count && !items.full; p++)
+        for (size_t e = 0; e < intent->pools[p].endpoints_count; e++)
+            if ((job->region < 0 ||
+                 intent->pools[p].endpoints[e].region == (unsigned)job->region) &&
+                gtm_api_items_want(&items))
+                gtm_api_items_add(&items, gtm_api_endpoint(job->facts, p, e));
+    return gtm_api_items_end(&items);
+}
+
 static char *list_build(void *arg)
 {
     struct list_job *job = arg;
@@ -63,6 +86,8 @@ static char *list_build(void *arg)
     if (job->what == LIST_ENDPOINTS)
         return gtm_json_take(
             gtm_api_list_root("EndpointList", job->revision, gtm_api_endpoints(facts, job->pool)));
+    if (job->what == LIST_ALL_ENDPOINTS)
+        return list_all_endpoints(job);
     if (job->what != LIST_POOLS)
         return list_regions(job);
     struct gtm_api_items items;
@@ -79,21 +104,32 @@ static void list(struct gtm_api_req *req, enum list_what what, size_t pool)
     const struct gtm_facts *facts = gtm_api_facts(d);
     size_t cost = what == LIST_POOL || what == LIST_ENDPOINTS
                       ? facts->intent->pools[pool].endpoints_count
-                  : what == LIST_POOLS ? facts->endpoints / 4 + facts->intent->pools_count
+                  : what == LIST_ALL_ENDPOINTS ? facts->endpoints
+                  : what == LIST_POOLS         ? facts->endpoints / 4 + facts->intent->pools_count
                                        : facts->endpoints / 16 + facts->intent->regions_count;
     bool big = cost > GTM_API_INLINE_ENDPOINTS;
+    bool paged = what == LIST_POOLS || what == LIST_ALL_ENDPOINTS;
     struct gtm_api_page page = {0};
-    if ((what == LIST_POOLS && !gtm_api_page(req, &page)) || (big && !gtm_api_large(req)))
+    int region = -1;
+    if ((paged && !gtm_api_page(req, &page)) ||
+        (what == LIST_ALL_ENDPOINTS &&
+         !gtm_api_query_name(req, "region", GTM_REF_REGION, &region)) ||
+        (big && !gtm_api_large(req)))
         return;
     struct list_job *job = gtm_calloc(1, sizeof(*job));
-    struct gtm_facts *clone = job ? gtm_facts_clone(facts) : NULL;
-    if (!clone) {
+    struct gtm_facts *clone = job && big ? gtm_facts_clone(facts) : NULL;
+    if (!job || (big && !clone)) {
         gtm_free(job);
         gtm_api_problem(req, 500, "internal", "out of memory");
         return;
     }
-    *job = (struct list_job){clone, gtm_publisher_revision(d->publisher), what, pool, page, NULL,
-                             NULL};
+    *job = (struct list_job){.facts = big ? clone : facts,
+                             .clone = clone,
+                             .revision = gtm_publisher_revision(d->publisher),
+                             .what = what,
+                             .pool = pool,
+                             .region = region,
+                             .page = page};
     if (what == LIST_REGIONS || what == LIST_TRAFFIC) {
         job->picture = gtm_picture_ref(gtm_users_now(d->users));
         job->measured = gtm_capacity_measure(GTM_MODULE(d, capacity), facts);
@@ -129,6 +165,11 @@ void gtm_api_get_endpoints(struct gtm_api_req *req)
     int pool = find_pool(req);
     if (pool >= 0)
         list(req, LIST_ENDPOINTS, (size_t)pool);
+}
+
+void gtm_api_get_all_endpoints(struct gtm_api_req *req)
+{
+    list(req, LIST_ALL_ENDPOINTS, 0);
 }
 
 void gtm_api_get_endpoint(struct gtm_api_req *req)

@@ -14,7 +14,7 @@ import time
 
 import pytest
 
-from harness import METRICS_PORT, ZONE, UnixConnection, address, cluster, gtmd, health_of, problem_names, wait_for, webs
+from harness import METRICS_PORT, ZONE, Gtmd, UnixConnection, address, cluster, gtmd, health_of, managed, problem_names, wait_for, webs
 from openapi import OPENAPI, check, check_problem
 
 
@@ -90,6 +90,24 @@ def test_records_are_paged(world):
     one = node.get("/zones/example.com/records?name=PLAIN").items
     assert [r["name"] for r in one] == ["plain.example.com."]
     assert node.get("/zones/example.com/records?name=nothing").items == []
+
+
+def test_the_endpoints_of_all_pools_are_paged_and_filtered():
+    regions = ("us-east", "eu-west")
+    pools = [{"name": f"p{p}", "endpoints": [{"name": f"e{e}", "region": regions[e % 2], "addresses": [f"192.0.2.{e + 1}"]} for e in range(3)]}
+             for p in range(120)]  # enough for a helper thread
+    node = Gtmd(json.dumps({"regions": [{"name": r} for r in regions], "pools": pools}))
+    node.write("node.yaml", node.node_text.replace(address(1), address(2)))  # beside the node of `world`
+    with managed(node):
+        node.start()
+        every = [e for pool in pools for e in node.get(f"/pools/{pool['name']}/endpoints").items]
+        assert node.get("/endpoints").items == every
+        seen, after = [], 0
+        while after is not None:
+            page = node.get(f"/endpoints?region=us-east&limit=7&after={after}")
+            seen, after = seen + page.items, page.json["next"]
+        assert seen == [e for e in every if e["region"] == "us-east"] and len(check(page, "EndpointList")) == 240 % 7
+        assert [node.get(f"/endpoints?{query}").status for query in ("region=mars", "region=", "limit=0")] == [404, 404, 400]
 
 
 def test_records_are_sorted_and_filtered(world):

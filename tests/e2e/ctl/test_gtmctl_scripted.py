@@ -116,6 +116,26 @@ def test_a_route_that_the_node_lacks_asks_for_an_upgrade(tmp_path, detail, upgra
     assert ran.code == 4 and detail in ran.err and ("upgrade the node" in ran.err) == upgrade, ran.err
 
 
+@pytest.mark.parametrize("has_route", [True, False])
+def test_endpoints_are_listed_by_pages_or_else_pool_by_pool(tmp_path, has_route):
+    """gtmd 0.3.0 lacks /endpoints."""
+    every = [{"pool": pool, "name": region, "region": region} for pool in "ab" for region in ("us", "eu")]
+    lists = {"/routes": [{"path": "/api/v1/pools"}] + [{"path": "/api/v1/endpoints"}] * has_route, "/regions": [{"name": "eu"}]}
+    if not has_route:
+        lists |= {"/pools": [{"name": "a"}, {"name": "b"}], "/pools/a/endpoints": every[:2], "/pools/b/endpoints": every[2:]}
+
+    def answer(path, query):
+        if path != "/api/v1/endpoints" or not has_route:
+            return {"items": lists[path.removeprefix("/api/v1")]}
+        rest = [e for e in every if e["region"] == query.get("region", e["region"])][int(query["after"]):]
+        return {"items": rest[:1], "next": int(query["after"]) + 1 if rest[1:] else None}
+    path = str(tmp_path / "api.sock")
+    with scripted(path, answer):
+        listed = json.loads(run("--socket", path, "endpoint", "list", "-o", "json").out)
+        assert listed == {"apiVersion": "gtm/v1", "kind": "EndpointList", "items": every}
+        assert json.loads(run("--socket", path, "region", "show", "eu", "-o", "json").out)["item"]["endpoints"] == every[1::2]
+
+
 def status_world(unwell, overview=None, **status):
     pools = [{"name": f"p{n}", "health": "down" if n in unwell else "up", "admin": {"state": "auto"}, "since": None,
               "endpoints_serving": 1, "endpoints_total": 1} for n in range(1000)]
