@@ -204,6 +204,10 @@ static void start_survey(struct gtm_capacity *c)
     bool small = c->table.survey->all->sites_count <= SMALL_SITES;
     if (c->job || (!small && now_ms < c->rest_until_ms))
         return;
+    if (c->last_survey && policy_survey_equal(c->last_survey, c->table.survey)) {
+        c->last_survey->at_ms = c->table.survey->at_ms;
+        return;
+    }
     struct gtm__survey_job *job = gtm_malloc(sizeof(*job));
     if (!job)
         return;

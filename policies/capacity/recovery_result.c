@@ -134,9 +134,12 @@ static struct place find_place(const struct policy_survey *survey, const char *p
     place.index = (size_t)survey->all->of_pool[p];
     const struct policy_service *s = &survey->all->services[place.index];
     place.gone = true;
-    for (const struct policy_site *site = s->sites; site < s->sites + s->sites_count; site++) {
+    for (size_t first = 0; first < s->sites_count;
+         first = policy_first_site_from(s, s->sites[first].pool + 1, 0)) {
+        int i = policy_find_site(survey->all, s->sites[first].pool, (size_t)place.region);
+        const struct policy_site *site = i < 0 ? NULL : &s->sites[i];
         /* A backup in the region does not make it available to its users. */
-        if (site->region != place.region || site->full_weight <= 0)
+        if (!site || site->full_weight <= 0)
             continue;
         place.service = s;
         place.pool = site->pool;
@@ -200,10 +203,12 @@ static void open_new_results(struct policy_loss_results *own,
                              const struct policy_results_input *input)
 {
     const struct policy_survey *before = input->before;
+    bool whole = false;
     for (size_t i = 0; i < before->losses_count; i++) {
         const struct policy_loss_row *row = &before->losses[i];
-        if (before->intent == input->now->intent &&
-            policy_service_is_whole(&input->now->all->services[row->service]))
+        if (before->intent == input->now->intent && (i == 0 || row->service != row[-1].service))
+            whole = policy_service_is_whole(&input->now->all->services[row->service]);
+        if (whole)
             continue;
         const char *pool = before->intent->pools[before->all->first_pool[row->service]].name;
         const char *region = before->intent->regions[row->region].name;

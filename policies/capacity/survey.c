@@ -66,6 +66,25 @@ struct policy_survey *policy_survey_copy(const struct policy_survey *from)
     return survey;
 }
 
+static bool same_bytes(const void *a, const void *b, size_t bytes)
+{
+    return bytes == 0 || memcmp(a, b, bytes) == 0;
+}
+
+bool policy_survey_equal(const struct policy_survey *a, const struct policy_survey *b)
+{
+    size_t sites = a->all->sites_count;
+    bool equal = a->intent == b->intent &&
+                 same_bytes(a->all->sites, b->all->sites, sites * sizeof(*a->all->sites)) &&
+                 same_bytes(a->figures, b->figures, sites * sizeof(*a->figures));
+    for (size_t n = 0; equal && n < a->all->count; n++) {
+        const struct policy_service *s = &a->all->services[n], *t = &b->all->services[n];
+        equal = s->cohorts_count == t->cohorts_count &&
+                same_bytes(s->cohorts, t->cohorts, s->cohorts_count * sizeof(*s->cohorts));
+    }
+    return equal;
+}
+
 struct policy_survey *policy_survey_ref(struct policy_survey *survey)
 {
     if (survey)

@@ -2,8 +2,8 @@
  *
  * A survey is a snapshot of all services (survive.h has the terms): their sites, the source of each
  * figure, and what the loss of each region would do. The loss table, problems and safety checks
- * read it. Pure. Its creator fills it in; once shared it is immutable, and any thread may hold a
- * reference.
+ * read it. Pure. Its creator fills it in; once shared it is immutable except for at_ms, and any
+ * thread may hold a reference.
  */
 #ifndef GTM_POLICIES_CAPACITY_SURVEY_H
 #define GTM_POLICIES_CAPACITY_SURVEY_H
@@ -62,7 +62,7 @@ struct policy_loss_row {
 struct policy_survey {
     int refs;
     struct gtm_intent *intent; /* a reference */
-    int64_t at_ms;             /* Unix time */
+    _Atomic int64_t at_ms;     /* Unix time at which the figures were last known to hold */
     struct policy_services *all;
     struct policy_figures *figures; /* parallel to all->sites */
     struct policy_loss_row *losses; /* sorted; one for each service and region that serves */
@@ -79,6 +79,9 @@ struct policy_survey *policy_survey_new(const struct gtm_intent *intent);
 struct policy_survey *policy_survey_copy(const struct policy_survey *survey); /* without losses */
 struct policy_survey *policy_survey_ref(struct policy_survey *survey);        /* NULL is fine */
 void policy_survey_unref(struct policy_survey *survey);                       /* NULL is fine */
+/* Returns true if both have the same configuration, sites, cohorts and figures, and so the same
+ * losses. It compares bytes, so it may miss an equality, but it never invents one. */
+bool policy_survey_equal(const struct policy_survey *a, const struct policy_survey *b);
 /* Evaluates the loss of the region `lost`, and sets all of ret but its service and region. A loss
  * that leaves less than the margin is short. One that fits only by suspect figures is unknown. */
 void policy_fill_loss_row(const struct policy_service *service, int lost,

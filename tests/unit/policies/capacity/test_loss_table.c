@@ -432,6 +432,25 @@ static void without_memory_there_is_no_half_answer(void **state)
     }
 }
 
+static void a_survey_equals_its_copy_until_something_changes(void **state)
+{
+    begin(SIZED, AT_65);
+    go_live();
+    for (int change = 0; change < 6; change++) {
+        struct policy_survey *copy = policy_survey_copy(live);
+        struct policy_service *service = copy->all->services;
+        copy->at_ms += 1000;
+        assert_int_equal(policy_survey_evaluate(copy), GTM_OK);
+        service->sites[AP].demand += change == 1;
+        service->sites[AP].serves = change != 2;
+        copy->figures[AP].latency_ms += change == 3;
+        service->cohorts[service->cohorts_count - 1].share += change == 4;
+        service->cohorts_count -= change == 5;
+        assert_int_equal(policy_survey_equal(live, copy), change == 0);
+        policy_survey_unref(copy);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -449,6 +468,7 @@ int main(void)
         cmocka_unit_test(users_are_refused_until_they_have_followed),
         cmocka_unit_test(warm_room_ends_the_overload_and_burst_is_no_promise),
         cmocka_unit_test(a_calm_day_has_all_regions),
+        cmocka_unit_test(a_survey_equals_its_copy_until_something_changes),
         cmocka_unit_test(wrong_words_are_named),
         cmocka_unit_test(without_memory_there_is_no_half_answer),
     };
