@@ -13,6 +13,7 @@
 
 #define REPORTING_MIN 0.5F /* of a site's endpoints: the rest is taken to be like them */
 #define COHORTS_MS    5000u
+#define QUIET_MS      10000u
 #define SMALL_SITES   16 /* a survey of so few is not worth another thread */
 #define REST_FACTOR   5  /* after a large survey, the pause is so many times its duration */
 
@@ -61,20 +62,31 @@ static void read_rebalance(const struct gtm_facts *facts, const struct policy_se
 
 static void update_site_states(const struct gtm_facts *facts, struct policy_service *s)
 {
+    unsigned least[GTM_REGIONS_MAX];
     policy_service_refresh(facts->intent, facts->states, s);
     for (struct policy_site *site = s->sites; site < s->sites + s->sites_count; site++) {
-        site->min_overflow = gtm_facts_least_shed(facts, site->pool, site->region);
+        if (site == s->sites || site->pool != site[-1].pool)
+            gtm_facts_least_sheds(facts, site->pool, least);
+        site->min_overflow = least[site->region];
         if (!site->min_overflow && facts->practised.errors && !facts->practised.coming_home)
             site->min_overflow = gtm_facts_practised_shed(facts, site->pool, site->region);
     }
 }
 
+/* A service without any source of figures changes only with the health status, and when demands
+ * that an earlier configuration has measured expire. */
 static void update_demands(struct gtm_capacity *c, const struct gtm_facts *facts)
 {
     struct policy_survey *survey = c->table.survey;
     uint64_t now_ms = gtm_mono_ms(c->host->clock) + 1;
     struct policy_rebalance rebalance;
+    bool all = c->published != gtm_state_published(c->opts.state) + 1 ||
+               now_ms - c->all_updated_ms >= QUIET_MS;
+    if (all)
+        c->all_updated_ms = now_ms;
     for (size_t n = 0; n < survey->all->count; n++) {
+        if (!all && !c->table.has_figures[n])
+            continue;
         struct policy_service *s = &survey->all->services[n];
         struct policy_site_state *state = c->table.states + (s->sites - survey->all->sites);
         update_site_states(facts, s);

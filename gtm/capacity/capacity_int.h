@@ -31,9 +31,10 @@ struct gtm__site_table {
     struct policy_report *own_reports; /* sums of the load reports to this node */
     struct policy_report *written;     /* the same, as last written to etcd */
     bool *has_reports;                 /* by service: a monitor reads load reports */
-    bool *leader_needs;                /* by service: see gtm__leader_needs_loads */
-    bool queries_known;                /* the sources' queries_per_s are valid */
-    int64_t *short_since_ms;           /* by service: a loss is not covered; Unix time, or 0 */
+    bool *has_figures;       /* by service: it has those, signals of capacity.load, or a fleet */
+    bool *leader_needs;      /* by service: see gtm__leader_needs_loads */
+    bool queries_known;      /* the sources' queries_per_s are valid */
+    int64_t *short_since_ms; /* by service: a loss is not covered; Unix time, or 0 */
 };
 
 struct gtm__loads;
@@ -49,6 +50,7 @@ struct gtm_capacity {
     struct gtm__loads *loads;          /* NULL on a standalone node */
     uint64_t began_ms;                 /* since when there has been a table */
     uint64_t published;                /* gtm_state_published + 1 at the last update of the sites */
+    uint64_t all_updated_ms;           /* the last update of all sites */
     uint64_t cohorts_ms;               /* the last update of the cohorts */
     struct policy_survey *last_survey; /* a reference to the newest survey with losses */
     struct gtm__survey_job *job;       /* computes the next one; or NULL */

@@ -5,6 +5,7 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/capacity_int.h"
+#include "gtm/model/fleet.h"
 #include "gtm/model/tables/intent_tables.h"
 
 #include <math.h>
@@ -17,6 +18,7 @@ void gtm__site_table_fini(struct gtm__site_table *t)
     gtm_free(t->own_reports);
     gtm_free(t->written);
     gtm_free(t->has_reports);
+    gtm_free(t->has_figures);
     gtm_free(t->leader_needs);
     gtm_free(t->short_since_ms);
     *t = (struct gtm__site_table){.survey = NULL};
@@ -74,6 +76,18 @@ static void set_lags(struct gtm__site_table *t, const unsigned *ttls_s)
     }
 }
 
+static void note_figures(struct gtm__site_table *t)
+{
+    const struct policy_services *all = t->survey->all;
+    for (size_t s = 0; s < all->count; s++)
+        t->has_figures[s] = t->has_reports[s];
+    for (size_t i = 0; i < all->sites_count; i++)
+        t->has_figures[all->of_pool[all->sites[i].pool]] |= t->sources[i].conf != NULL;
+    for (size_t f = 0; f < all->intent->fleets_count; f++)
+        if (all->of_pool[all->intent->fleets[f].pool] >= 0)
+            t->has_figures[all->of_pool[all->intent->fleets[f].pool]] = true;
+}
+
 static void carry_state(struct policy_site_state *to, const struct policy_site_state *from,
                         bool same_source)
 {
@@ -125,14 +139,16 @@ int gtm__site_table_init(const struct gtm_intent *intent, const struct gtm__site
     t.own_reports = gtm_calloc(sites, sizeof(*t.own_reports));
     t.written = gtm_calloc(sites, sizeof(*t.written));
     t.has_reports = gtm_calloc(services, sizeof(*t.has_reports));
+    t.has_figures = gtm_calloc(services, sizeof(*t.has_figures));
     t.leader_needs = gtm_calloc(services, sizeof(*t.leader_needs));
     t.short_since_ms = gtm_calloc(services, sizeof(*t.short_since_ms));
     unsigned *ttls_s = longest_ttls(intent);
     bool allocated = ttls_s && t.survey && t.states && t.sources && t.own_reports && t.written &&
-                     t.has_reports && t.leader_needs && t.short_since_ms;
+                     t.has_reports && t.has_figures && t.leader_needs && t.short_since_ms;
     if (allocated) {
         set_lags(&t, ttls_s);
         gtm__sources_init(&t);
+        note_figures(&t);
     }
     gtm_free(ttls_s);
     if (allocated && from->survey)

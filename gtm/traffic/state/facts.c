@@ -342,30 +342,65 @@ void gtm_facts_put_share(struct gtm_facts *facts, size_t pool, size_t endpoint,
     gtm_states_set_share(facts->states, pool, endpoint, family, share, touched);
 }
 
+/* The share of its weight that an address counts with; negative if it does not serve. */
+static double strength_of(const struct gtm_facts *facts, size_t pool, size_t address)
+{
+    const struct gtm_pool *p = &facts->intent->pools[pool];
+    const struct policy_recovery *r = &facts->recovery[facts->base[pool] * 2 + address];
+    size_t e = address / 2;
+    enum gtm_family family = address % 2;
+    if (!gtm_endpoint_has(&p->endpoints[e], family) ||
+        !gtm_states_serves(facts->states, pool, e, family))
+        return -1;
+    struct gtm_endpoint_state is = gtm_states_effective(facts->states, pool, e, family);
+    double share = r->state == POLICY_RECOVERY_RAMPING && (p->partial_failover || r->trial)
+                       ? gtm_states_share(facts->states, pool, e, family)
+                       : GTM_SHARE_FULL - r->shifted;
+    if (p->partial_failover && is.health == GTM_HEALTH_DEGRADED && !r->kept)
+        share *= p->degraded_weight;
+    return is.admin == GTM_ADMIN_UP ? GTM_SHARE_FULL : share;
+}
+
 /* A region is as strong as its strongest endpoint, or a server that returns would send away users
  * whom its region has served without it. It is compared with the strongest region, because users
  * gain nothing in one that is as weak. */
+static unsigned shed_by_strength(const struct gtm_facts *facts, size_t region, double own,
+                                 double best)
+{
+    return (unsigned)gtm_max(
+        facts->shifted[region],
+        own >= 0 && own < best ? (int64_t)(GTM_SHARE_FULL * (best - own) / best) : 0);
+}
+
 unsigned gtm_facts_least_shed(const struct gtm_facts *facts, size_t pool, size_t region)
 {
     const struct gtm_pool *p = &facts->intent->pools[pool];
     double own = -1, best = 0;
     for (size_t i = 0; (p->autoshift || p->partial_failover) && i < 2 * p->endpoints_count; i++) {
-        const struct policy_recovery *r = &facts->recovery[facts->base[pool] * 2 + i];
-        struct gtm_endpoint_state is = gtm_states_effective(facts->states, pool, i / 2, i % 2);
-        if (!gtm_states_serves(facts->states, pool, i / 2, i % 2))
-            continue;
-        double share = r->state == POLICY_RECOVERY_RAMPING && (p->partial_failover || r->trial)
-                           ? gtm_states_share(facts->states, pool, i / 2, i % 2)
-                           : GTM_SHARE_FULL - r->shifted;
-        if (p->partial_failover && is.health == GTM_HEALTH_DEGRADED && !r->kept)
-            share *= p->degraded_weight;
-        share = is.admin == GTM_ADMIN_UP ? GTM_SHARE_FULL : share;
-        own = p->endpoints[i / 2].region == region && share > own ? share : own;
+        bool here = p->endpoints[i / 2].region == region;
+        double share = here || best < GTM_SHARE_FULL ? strength_of(facts, pool, i) : -1;
+        own = here && share > own ? share : own;
         best = share > best ? share : best;
     }
-    return (unsigned)gtm_max(
-        facts->shifted[region],
-        own >= 0 && own < best ? (int64_t)(GTM_SHARE_FULL * (best - own) / best) : 0);
+    return shed_by_strength(facts, region, own, best);
+}
+
+void gtm_facts_least_sheds(const struct gtm_facts *facts, size_t pool,
+                           unsigned ret[GTM_REGIONS_MAX])
+{
+    const struct gtm_pool *p = &facts->intent->pools[pool];
+    double own[GTM_REGIONS_MAX], best = 0;
+    for (size_t e = 0; e < p->endpoints_count; e++)
+        own[p->endpoints[e].region] = -1;
+    for (size_t i = 0; (p->autoshift || p->partial_failover) && i < 2 * p->endpoints_count; i++) {
+        double share = strength_of(facts, pool, i), *here = &own[p->endpoints[i / 2].region];
+        *here = share > *here ? share : *here;
+        best = share > best ? share : best;
+    }
+    for (size_t e = 0; e < p->endpoints_count; e++) {
+        size_t region = p->endpoints[e].region;
+        ret[region] = shed_by_strength(facts, region, own[region], best);
+    }
 }
 
 static bool say_practised(const struct gtm_facts *facts, size_t pool, size_t endpoint,

@@ -181,6 +181,9 @@ void gtm_facts_put_share(struct gtm_facts *facts, size_t pool, size_t endpoint,
                          struct gtm_touched *touched);
 /* Of 1000 users of the pool in the region, those that shifts and ramps send elsewhere. */
 unsigned gtm_facts_least_shed(const struct gtm_facts *facts, size_t pool, size_t region);
+/* The same in one walk, for each region in which the pool has an endpoint. Other entries stay. */
+void gtm_facts_least_sheds(const struct gtm_facts *facts, size_t pool,
+                           unsigned ret[GTM_REGIONS_MAX]);
 /* Why an address takes less than its weight: "held for 12 s more (failback.hold)"; "" when it does
  * not. Times as of now, by clock. Returns out. */
 const char *gtm_facts_share_text(const struct gtm_facts *facts, size_t pool, size_t endpoint,
