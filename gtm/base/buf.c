@@ -11,8 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Makes room for `more` bytes and the NUL; false sets the sticky failure. */
-static bool reserve(struct gtm_buf *buf, size_t more)
+static bool grow(struct gtm_buf *buf, size_t more)
 {
     if (buf->failed)
         return false;
@@ -32,6 +31,12 @@ static bool reserve(struct gtm_buf *buf, size_t more)
     return true;
 }
 
+/* Makes room for `more` bytes and the NUL; false sets the sticky failure. */
+static inline bool reserve(struct gtm_buf *buf, size_t more)
+{
+    return (!buf->failed && more < buf->cap - buf->len) || grow(buf, more);
+}
+
 void gtm_buf_add(struct gtm_buf *buf, const void *data, size_t len)
 {
     if (!reserve(buf, len))
@@ -49,7 +54,10 @@ void gtm_buf_adds(struct gtm_buf *buf, const char *s)
 
 void gtm_buf_addc(struct gtm_buf *buf, char c)
 {
-    gtm_buf_add(buf, &c, 1);
+    if (!reserve(buf, 1))
+        return;
+    buf->data[buf->len++] = c;
+    buf->data[buf->len] = '\0';
 }
 
 /* Documents of the store are mostly numbers, and printf takes ten times as long. */

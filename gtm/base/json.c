@@ -8,6 +8,7 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/base/fs.h"
+#include "gtm/base/json_move.h"
 #include "gtm/base/json_scan.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
@@ -374,13 +375,40 @@ void gtm_json_edit(struct gtm_json *value, void (*edit)(char *text))
         gtm_json_edit(child, edit);
 }
 
+/* Returns a node that has its key and text (either may be NULL) in the same allocation, which
+ * halves the cost of a long list. The flags tell cJSON_Delete not to free them separately. */
+static cJSON *new_node(int type, const char *key, const char *text, double number)
+{
+    size_t key_bytes = key ? strlen(key) + 1 : 0, text_bytes = text ? strlen(text) + 1 : 0;
+    ready();
+    cJSON *item = gtm_malloc(sizeof(*item) + key_bytes + text_bytes);
+    if (!item)
+        return NULL;
+    char *rest = (char *)(item + 1);
+    *item = (cJSON){.type = type | (key ? cJSON_StringIsConst : 0) | (text ? cJSON_IsReference : 0),
+                    .string = key ? memcpy(rest, key, key_bytes) : NULL,
+                    .valuestring = text ? memcpy(rest + key_bytes, text, text_bytes) : NULL,
+                    .valuedouble = number};
+    return item;
+}
+
+/* cJSON_Duplicate would share the keys of new_node with the original. */
+static cJSON *copy_node(const cJSON *item)
+{
+    cJSON *copy = new_node(item->type & (TYPE_MASK | INCOMPLETE), item->string, item->valuestring,
+                           item->valuedouble);
+    for (const cJSON *child = item->child; copy && child; child = child->next) {
+        if (!cJSON_AddItemToArray(copy, copy_node(child))) {
+            cJSON_Delete(copy);
+            return NULL;
+        }
+    }
+    return copy;
+}
+
 struct gtm_json *gtm_json_copy(const struct gtm_json *value)
 {
-    ready();
-    cJSON *copy = value ? cJSON_Duplicate(cnode(value), 1) : NULL;
-    if (copy)
-        copy->type &= ~PACKED;
-    return value_of(copy);
+    return value ? value_of(copy_node(cnode(value))) : NULL;
 }
 
 /* --- builders --- */
@@ -393,14 +421,12 @@ static void spoil(struct gtm_json *container)
 
 struct gtm_json *gtm_json_object(void)
 {
-    ready();
-    return value_of(cJSON_CreateObject());
+    return value_of(new_node(cJSON_Object, NULL, NULL, 0));
 }
 
 struct gtm_json *gtm_json_array(void)
 {
-    ready();
-    return value_of(cJSON_CreateArray());
+    return value_of(new_node(cJSON_Array, NULL, NULL, 0));
 }
 
 /* s as UTF-8, or NULL. Only a text that may need a repair is copied, into buf. */
@@ -441,58 +467,48 @@ void gtm_json_append(struct gtm_json *array, struct gtm_json *child)
     }
 }
 
-/* NULL when it could not be attached, in which case it is freed. */
-static struct gtm_json *attach(struct gtm_json *object, const char *key, struct gtm_json *child)
+void gtm_json_move_items(struct gtm_json *to, struct gtm_json *from)
 {
-    gtm_json_add(object, key, child);
-    return object && child && !(node(object)->type & INCOMPLETE) ? child : NULL;
+    while (gtm_json_type(from) == GTM_JSON_ARRAY && node(from)->child)
+        gtm_json_append(to, value_of(cJSON_DetachItemViaPointer(node(from), node(from)->child)));
+}
+
+/* Adds a new value to an object, or without a key to an array. Returns it, or NULL if the container
+ * is incomplete. */
+static struct gtm_json *put(struct gtm_json *container, const char *key, int type, const char *text,
+                            double number)
+{
+    struct gtm_buf key_buf = {0}, text_buf = {0};
+    const char *clean_key = key ? clean_text(key, &key_buf) : NULL;
+    const char *clean = text ? clean_text(text, &text_buf) : NULL;
+    bool fits = gtm_json_type(container) == (key ? GTM_JSON_OBJECT : GTM_JSON_ARRAY) &&
+                !key_buf.failed && !text_buf.failed;
+    cJSON *item = fits ? new_node(type, clean_key, clean, number) : NULL;
+    if (!item || !cJSON_AddItemToArray(node(container), item))
+        spoil(container);
+    gtm_buf_fini(&key_buf);
+    gtm_buf_fini(&text_buf);
+    return item && !base__json_is_incomplete(container) ? value_of(item) : NULL;
 }
 
 struct gtm_json *gtm_json_add_object(struct gtm_json *object, const char *key)
 {
-    return attach(object, key, gtm_json_object());
+    return put(object, key, cJSON_Object, NULL, 0);
 }
 
 struct gtm_json *gtm_json_add_array(struct gtm_json *object, const char *key)
 {
-    return attach(object, key, gtm_json_array());
+    return put(object, key, cJSON_Array, NULL, 0);
 }
 
 struct gtm_json *gtm_json_append_object(struct gtm_json *array)
 {
-    struct gtm_json *child = gtm_json_object();
-    gtm_json_append(array, child);
-    return array && child && !(node(array)->type & INCOMPLETE) ? child : NULL;
-}
-
-static struct gtm_json *new_str(const char *s)
-{
-    ready();
-    if (!s)
-        return value_of(cJSON_CreateNull());
-    struct gtm_buf buf = {0};
-    const char *clean = clean_text(s, &buf);
-    cJSON *item = clean ? cJSON_CreateString(clean) : NULL;
-    gtm_buf_fini(&buf);
-    return value_of(item);
-}
-
-static struct gtm_json *new_i64(int64_t v)
-{
-    ready();
-    if (v >= -(1LL << 53) && v <= 1LL << 53)
-        return value_of(cJSON_CreateNumber((double)v));
-    char digits[24];
-    snprintf(digits, sizeof(digits), "%lld", (long long)v);
-    cJSON *item = cJSON_CreateRaw(digits);
-    if (item)
-        item->valuedouble = (double)v;
-    return value_of(item);
+    return put(array, NULL, cJSON_Object, NULL, 0);
 }
 
 void gtm_json_add_str(struct gtm_json *object, const char *key, const char *s)
 {
-    gtm_json_add(object, key, new_str(s));
+    put(object, key, s ? cJSON_String : cJSON_NULL, s, 0);
 }
 
 void gtm_json_add_text(struct gtm_json *object, const char *key, const char *s)
@@ -502,13 +518,16 @@ void gtm_json_add_text(struct gtm_json *object, const char *key, const char *s)
 
 void gtm_json_add_i64(struct gtm_json *object, const char *key, int64_t v)
 {
-    gtm_json_add(object, key, new_i64(v));
+    char digits[24];
+    bool exact = v >= -(1LL << 53) && v <= 1LL << 53;
+    if (!exact)
+        snprintf(digits, sizeof(digits), "%lld", (long long)v);
+    put(object, key, exact ? cJSON_Number : cJSON_Raw, exact ? NULL : digits, (double)v);
 }
 
 void gtm_json_add_num(struct gtm_json *object, const char *key, double v)
 {
-    ready();
-    gtm_json_add(object, key, value_of(cJSON_CreateNumber(v)));
+    put(object, key, cJSON_Number, NULL, v);
 }
 
 void gtm_json_add_figure(struct gtm_json *object, const char *key, double v)
@@ -518,14 +537,12 @@ void gtm_json_add_figure(struct gtm_json *object, const char *key, double v)
 
 void gtm_json_add_bool(struct gtm_json *object, const char *key, bool v)
 {
-    ready();
-    gtm_json_add(object, key, value_of(cJSON_CreateBool(v)));
+    put(object, key, v ? cJSON_True : cJSON_False, NULL, 0);
 }
 
 void gtm_json_add_null(struct gtm_json *object, const char *key)
 {
-    ready();
-    gtm_json_add(object, key, value_of(cJSON_CreateNull()));
+    put(object, key, cJSON_NULL, NULL, 0);
 }
 
 void gtm_json_add_i64_if(struct gtm_json *object, const char *key, bool known, int64_t v)
@@ -538,10 +555,7 @@ void gtm_json_add_i64_if(struct gtm_json *object, const char *key, bool known, i
 
 void gtm_json_add_num_if(struct gtm_json *object, const char *key, bool known, double v)
 {
-    if (known)
-        gtm_json_add_num(object, key, v);
-    else
-        gtm_json_add_null(object, key);
+    put(object, key, known ? cJSON_Number : cJSON_NULL, NULL, v);
 }
 
 void gtm_json_add_bool_if(struct gtm_json *object, const char *key, bool known, bool v)
@@ -560,18 +574,17 @@ void gtm_json_add_time(struct gtm_json *object, const char *key, int64_t wall_ms
 
 void gtm_json_append_str(struct gtm_json *array, const char *s)
 {
-    gtm_json_append(array, new_str(s));
+    gtm_json_add_str(array, NULL, s);
 }
 
 void gtm_json_append_i64(struct gtm_json *array, int64_t v)
 {
-    gtm_json_append(array, new_i64(v));
+    gtm_json_add_i64(array, NULL, v);
 }
 
 void gtm_json_append_num(struct gtm_json *array, double v)
 {
-    ready();
-    gtm_json_append(array, value_of(cJSON_CreateNumber(v)));
+    gtm_json_add_num(array, NULL, v);
 }
 
 bool base__json_is_incomplete(const struct gtm_json *value)

@@ -50,6 +50,24 @@ void gtm_json_quote(struct gtm_buf *buf, const char *s, size_t len)
     gtm_buf_addc(buf, '"');
 }
 
+/* Prints a number of at most six decimals as %.15g would, which takes ten times as long. Returns
+ * false for any other. */
+static bool print_short_decimal(struct gtm_buf *buf, double d)
+{
+    if (d < 1e-4 || d >= 1e9) /* %g has an exponent below, and drops digits above */
+        return false;
+    int64_t millionths = (int64_t)(d * 1e6 + 0.5);
+    if ((double)millionths / 1e6 != d)
+        return false;
+    char text[8] = ".";
+    size_t len = 1;
+    for (int64_t left = millionths % 1000000, unit = 100000; left > 0; left %= unit, unit /= 10)
+        text[len++] = (char)('0' + left / unit);
+    gtm_buf_add_i64(buf, millionths / 1000000);
+    gtm_buf_add(buf, text, len);
+    return true;
+}
+
 static void print_number(struct gtm_buf *buf, const struct gtm_json *value)
 {
     const char *digits = base__json_raw_digits(value);
@@ -71,6 +89,8 @@ static void print_number(struct gtm_buf *buf, const struct gtm_json *value)
         gtm_buf_add_i64(buf, (int64_t)d);
         return;
     }
+    if (print_short_decimal(buf, d))
+        return;
     for (int precision = 15; precision <= 17; precision++) {
         snprintf(text, sizeof(text), "%.*g", precision, d);
         if (strtod(text, NULL) == d)
@@ -87,8 +107,11 @@ static void print_number(struct gtm_buf *buf, const struct gtm_json *value)
 
 static void newline(struct gtm_buf *buf, bool pretty, unsigned depth)
 {
-    if (pretty)
-        gtm_buf_addf(buf, "\n%*s", (int)(depth * 2), "");
+    if (!pretty)
+        return;
+    gtm_buf_addc(buf, '\n');
+    for (unsigned i = 0; i < depth; i++)
+        gtm_buf_add(buf, "  ", 2);
 }
 
 static bool print_value(struct gtm_buf *buf, const struct gtm_json *value, bool pretty,

@@ -16,6 +16,13 @@
 static void add_escaped(struct gtm_buf *out, const char *s, bool in_label)
 {
     for (size_t i = 0, n = strlen(s), step; i < n; i += step ? step : 1) {
+        step = 0;
+        while ((unsigned char)s[i + step] < 0x80 && s[i + step] > '"' && s[i + step] != '\\')
+            step++;
+        if (step > 0) {
+            gtm_buf_add(out, s + i, step);
+            continue;
+        }
         step = gtm_utf8_len(s + i, n - i);
         if (step == 0)
             gtm_buf_add(out, "\xef\xbf\xbd", 3);
@@ -37,7 +44,7 @@ static void add_value(struct gtm_buf *out, double value)
     else if (isinf(value))
         gtm_buf_adds(out, value > 0 ? "+Inf" : "-Inf");
     else if (fabs(value) <= 9007199254740992.0 && value == floor(value))
-        gtm_buf_addf(out, "%lld", (long long)value);
+        gtm_buf_add_i64(out, (int64_t)value);
     else
         gtm_buf_addf(out, "%.17g", value);
 }
@@ -60,7 +67,9 @@ static void add_sample(struct gtm_metrics *m, const char *suffix, double value, 
     const char *name;
     while ((name = va_arg(labels, const char *)) != NULL) {
         const char *label = va_arg(labels, const char *);
-        gtm_buf_addf(&m->out, "%c%s=\"", open, name);
+        gtm_buf_addc(&m->out, open);
+        gtm_buf_adds(&m->out, name);
+        gtm_buf_adds(&m->out, "=\"");
         add_escaped(&m->out, label ? label : "", true);
         gtm_buf_addc(&m->out, '"');
         open = ',';

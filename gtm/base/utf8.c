@@ -85,7 +85,15 @@ bool gtm_utf8_steers(uint32_t code)
 void gtm_utf8_clean(struct gtm_buf *buf, const char *s, size_t n, bool lines)
 {
     for (size_t i = 0; i < n;) {
-        size_t len = gtm_utf8_len(s + i, n - i);
+        size_t len = 0;
+        while (i + len < n && s[i + len] >= ' ' && s[i + len] <= '~')
+            len++;
+        if (len > 0) {
+            gtm_buf_add(buf, s + i, len);
+            i += len;
+            continue;
+        }
+        len = gtm_utf8_len(s + i, n - i);
         bool kept = lines && (s[i] == '\n' || s[i] == '\t');
         if (kept || (len && !gtm_utf8_steers(gtm_utf8_code(s + i, len))))
             gtm_buf_add(buf, s + i, len);

@@ -53,8 +53,8 @@ size_t ctl_width(const char *text)
     size_t columns = 0;
 
     while (*text != 0) {
-        uint32_t c = next(&text);
-        columns += IN(zero, c) ? 0 : IN(wide, c) ? 2 : 1;
+        uint32_t c = (unsigned char)*text < 0x80 ? (uint32_t)*text++ : next(&text);
+        columns += c < 0x80 ? 1 : IN(zero, c) ? 0 : IN(wide, c) ? 2 : 1;
     }
     return columns;
 }
