@@ -366,6 +366,7 @@ paths:
       parameters:
         - {name: pool, in: query, schema: {type: string}}
         - {name: only, in: query, description: "unwell: only endpoints that are checked and not up, fail during a panic, do not serve, have an override, or are unreachable from a region", schema: {enum: [unwell]}}
+        - {name: without, in: query, description: "history: each history is an empty list", schema: {enum: [history]}}
         - {name: limit, in: query, description: "with hundreds of probing regions or monitors, a page may have fewer items", schema: {type: integer, minimum: 1, maximum: 1000, default: 200}}
         - {$ref: "#/components/parameters/after"}
       responses: {"200": {$ref: "#/components/responses/VoteList"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}}
@@ -1052,7 +1053,12 @@ paths:
         - {name: resolver, in: query, description: "the resolver's address, which decides when the client's says nothing about its location; default 127.0.0.1", schema: {type: string}}
       responses: {"200": {$ref: "#/components/responses/Explain"}, "400": {$ref: "#/components/responses/Problem"}}
   /config:
-    get: {summary: "The active cluster configuration, with defaults filled in; below the role admin, stars replace what may be a secret", responses: {"200": {$ref: "#/components/responses/Config"}}}
+    get:
+      summary: "The active cluster configuration, with defaults filled in; below the role admin, stars replace what may be a secret"
+      parameters:
+        - {name: section, in: query, description: "only this top-level key, such as pools; nothing if the configuration lacks it", schema: {type: string}}
+        - {name: name, in: query, description: "of a section that is a list, only the item with this name", schema: {type: string}}
+      responses: {"200": {$ref: "#/components/responses/Config"}, "400": {$ref: "#/components/responses/Problem"}}
   /config/schema:
     get:
       summary: JSON Schema (2020-12) of a configuration file
@@ -3575,8 +3581,7 @@ components:
               latency_seconds: {type: [number, "null"], description: "the moving average of the slowest check that passes. For other regions it exists only for the first 200 endpoints of the configuration, and is accurate to a quarter or 5 ms after a minute"}
         history:
           type: array
-          description: "half hours as this node saw them, oldest first; the last ends at history_until. Shares of the time in which its health was known; null = it never was"
-          minItems: 48
+          description: "half hours as this node saw them, oldest first; the last ends at history_until. Shares of the time in which its health was known; null = it never was. It has 48 items, or none with without=history"
           maxItems: 48
           items: {type: [object, "null"], required: [down, degraded], properties: {down: {type: number, minimum: 0, maximum: 1}, degraded: {type: number, minimum: 0, maximum: 1}}}
     HealthCheck:

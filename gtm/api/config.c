@@ -10,6 +10,7 @@
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/intent_files.h"
 #include "gtm/model/revision/manifest.h"
+#include "gtm/model/tables/intent_json.h"
 #include "policies/failover/domain.h"
 #include "policies/used.h"
 
@@ -25,19 +26,24 @@ struct config_job {
     uint64_t revision;
     int64_t loaded_ms;
     bool for_admin;
+    char *section, *name; /* NULL: all */
 };
 
 static void config_fini(void *arg)
 {
     struct config_job *job = arg;
     gtm_intent_unref(job->intent);
+    gtm_free(job->section);
+    gtm_free(job->name);
     gtm_free(job);
 }
 
 static char *config_build(void *arg)
 {
     struct config_job *job = arg;
-    struct gtm_json *text = gtm_intent_to_json(job->intent);
+    struct gtm_json *text = job->section
+                                ? gtm_intent_section_to_json(job->intent, job->section, job->name)
+                                : gtm_intent_to_json(job->intent);
     if (!text)
         return NULL;
     struct gtm_json *item = gtm_json_object();
@@ -63,14 +69,28 @@ static char *config_build(void *arg)
 
 void gtm_api_get_config(struct gtm_api_req *req)
 {
+    const char *section = gtm_api_query(req, "section"), *name = gtm_api_query(req, "name");
+    if (name && !section) {
+        gtm_api_bad_request(req, "name needs a section, as in section=pools&name=www");
+        return;
+    }
     if (!gtm_api_large(req))
         return;
     const struct gtm_api_parts *d = gtm_api_parts(req);
     struct config_job *job = gtm_api_alloc(req, sizeof(*job));
     if (!job)
         return;
-    *job = (struct config_job){gtm_intent_ref(d->now->intent), gtm_publisher_revision(d->publisher),
-                               d->now->intent_loaded_ms, gtm_api_role(req) >= GTM_API_ADMIN};
+    *job = (struct config_job){gtm_intent_ref(d->now->intent),
+                               gtm_publisher_revision(d->publisher),
+                               d->now->intent_loaded_ms,
+                               gtm_api_role(req) >= GTM_API_ADMIN,
+                               NULL,
+                               NULL};
+    if (!gtm_strdup_optional(&job->section, section) || !gtm_strdup_optional(&job->name, name)) {
+        config_fini(job);
+        gtm_api_problem(req, 500, "internal", "out of memory");
+        return;
+    }
     gtm_api_build(req, true, config_build, config_fini, job);
 }
 

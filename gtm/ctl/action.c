@@ -5,6 +5,7 @@
 #include "gtm/ctl/action.h"
 
 #include "gtm/base/assert.h"
+#include "gtm/base/mem.h"
 #include "gtm/base/url.h"
 #include "gtm/ctl/options.h"
 
@@ -118,20 +119,33 @@ static int change(struct ctl *ctl, const struct ctl_action *action, const char *
     return rc;
 }
 
-/* The pages become one envelope, which may be longer than a reply can be. */
-static int get_pages(struct ctl *ctl, const char *template, struct gtm_json **ret_root)
+int ctl_get_pages(struct ctl *ctl, char *path, struct gtm_json **ret_root)
 {
     int64_t after = 0;
     int rc;
 
     do {
         struct gtm_json *page = NULL;
-        char *path = ctl_query(ctl_route(ctl, template), "limit", "10000");
-        rc = ctl_get(ctl, ctl_query_number(path, "after", after), &page);
+        char *own = ctl_query(path != NULL ? gtm_strdup(path) : NULL, "limit", "10000");
+        rc = ctl_get(ctl, ctl_query_number(own, "after", after), &page);
         ctl_add_page(ret_root, page);
         after = gtm_json_i64(page, "next", 0); /* null: this was the last */
         gtm_json_free(page);
     } while (after > 0);
+    gtm_free(path);
+    return rc;
+}
+
+int ctl_node_takes(struct ctl *ctl, const char *path, const char *parameter, bool *ret)
+{
+    struct gtm_json *routes = NULL;
+    int rc = ctl_get(ctl, ctl_path("/api/v1/routes"), &routes);
+
+    *ret = false;
+    EACH_ITEM(route, gtm_json_get(routes, "items"))
+        EACH_ITEM(word, gtm_json_is(route, "path", path) ? gtm_json_get(route, "query") : NULL)
+            *ret |= gtm_json_as_str(word) != NULL && strcmp(gtm_json_as_str(word), parameter) == 0;
+    gtm_json_free(routes);
     return rc;
 }
 
@@ -142,7 +156,7 @@ int ctl_fetch(struct ctl *ctl, const struct ctl_action *action, struct gtm_json 
     const char *template = strchr(action->route, '/');
     if (strncmp(action->route, "POST ", strlen("POST ")) == 0)
         return change(ctl, action, template, ret_root);
-    return action->paged ? get_pages(ctl, template, ret_root)
+    return action->paged ? ctl_get_pages(ctl, ctl_route(ctl, template), ret_root)
                          : ctl_get(ctl, ctl_route(ctl, template), ret_root);
 }
 

@@ -56,6 +56,11 @@ int ctl_perform(struct ctl *ctl, const struct ctl_action *action);
 
 /* Only step 1, with the confirmation. The caller frees *ret_root, also after a failure. */
 int ctl_fetch(struct ctl *ctl, const struct ctl_action *action, struct gtm_json **ret_root);
+/* Gets all pages of a list as one envelope, which may be longer than a reply can be. Takes path, as
+ * ctl_get does. The caller frees *ret_root, which must be NULL at first, also after a failure. */
+int ctl_get_pages(struct ctl *ctl, char *path, struct gtm_json **ret_root);
+/* Asks whether the node has a route with this path and query parameter. An older node may not. */
+int ctl_node_takes(struct ctl *ctl, const char *path, const char *parameter, bool *ret);
 /* Only step 2, with a printer. For columns or fields there is ctl_show. */
 int ctl_print(const struct ctl *ctl, const struct gtm_json *root, ctl_printer *print);
 /* Shows the reply to a dry run: as ctl_print does with --dry-run, and otherwise as text on standard

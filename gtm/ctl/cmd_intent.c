@@ -3,6 +3,7 @@
  * gtmctl history, export, get and describe: reading the intent.
  */
 #include "gtm/base/fs.h"
+#include "gtm/base/json_move.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/aliases.h"
 #include "gtm/ctl/client.h"
@@ -164,33 +165,51 @@ int ctl_export(struct ctl *ctl)
 
 /* ---- get and describe ---- */
 
-/* Appends copies of the kind's objects, or of the one of that name (names: ZONE/NAME). */
-static void collect(const struct gtm_json *intent, const char *kind, const char *name,
+/* Appends the kind's objects, or the one of that name (names: ZONE/NAME). It may take them out of
+ * `intent`. */
+static void collect(struct gtm_json *intent, const char *kind, const char *name,
                     struct gtm_json *items)
 {
     bool names = strcmp(kind, "names") == 0;
-    const struct gtm_json *list = gtm_json_get(intent, names ? "zones" : kind);
+    struct gtm_json *list = gtm_json_get(intent, names ? "zones" : kind);
     if (gtm_json_type(list) == GTM_JSON_OBJECT) { /* a section that is one object */
         gtm_json_append(items, gtm_json_copy(list));
         return;
     }
+    if (!names && name == NULL)
+        gtm_json_move_items(items, list);
     EACH_ITEM(o, list) {
         const char *own = gtm_json_str(o, "name", "");
         if (!names) {
-            if (name == NULL || strcmp(own, name) == 0)
+            if (name != NULL && strcmp(own, name) == 0)
                 gtm_json_append(items, gtm_json_copy(o));
             continue;
         }
-        EACH_ITEM(n, gtm_json_get(o, "names")) {
-            char *whole = gtm_asprintf("%s/%s", own, gtm_json_str(n, "name", ""));
-            if (whole != NULL && (name == NULL || strcmp(whole, name) == 0)) {
-                struct gtm_json *copy = gtm_json_copy(n);
-                gtm_json_add_str(copy, "zone", own);
-                gtm_json_append(items, copy);
-            }
-            gtm_free(whole);
+        size_t len = strlen(own);
+        struct gtm_json *all = gtm_json_get(o, "names");
+        for (struct gtm_json *n = gtm_json_first(all); n != NULL; n = gtm_json_next(n)) {
+            gtm_json_add_str(n, "zone", own);
+            if (name != NULL && strncmp(name, own, len) == 0 && name[len] == '/' &&
+                gtm_json_is(n, "name", name + len + 1))
+                gtm_json_append(items, gtm_json_copy(n));
         }
+        if (name == NULL)
+            gtm_json_move_items(items, all);
     }
+}
+
+/* Gets the part of the configuration that has those objects, or from an older node all of it. */
+static int get_section(struct ctl *ctl, const char *kind, const char *name, struct gtm_json **ret)
+{
+    bool names = strcmp(kind, "names") == 0, narrows = false;
+    int rc = ctl_node_takes(ctl, "/api/v1/config", "section", &narrows);
+    if (rc != CTL_OK)
+        return rc;
+    char *path = ctl_path("/api/v1/config");
+    if (narrows)
+        path = ctl_query(ctl_query(path, "section", names ? "zones" : kind), "name",
+                         names ? NULL : name);
+    return ctl_get(ctl, path, ret);
 }
 
 /* The objects of the intent that the arguments name. */
@@ -198,7 +217,7 @@ int ctl_fetch_objects(struct ctl *ctl, struct gtm_json **ret_root)
 {
     const char *kind = ctl_kind(ctl->argv[0]), *name = ctl->argc > 1 ? ctl->argv[1] : NULL;
     struct gtm_json *config = NULL;
-    int rc = kind != NULL ? ctl_get(ctl, ctl_path("/api/v1/config"), &config) : CTL_USAGE;
+    int rc = kind != NULL ? get_section(ctl, kind, name, &config) : CTL_USAGE;
     if (rc != CTL_OK)
         return rc;
     *ret_root = ctl_envelope("IntentObjects", config);

@@ -49,8 +49,8 @@ static int get_records(struct ctl *ctl, struct gtm_json **ret_root)
         path = ctl_query_number(path, "limit", (int64_t)(left < PAGE_MAX ? left : PAGE_MAX));
         path = ctl_query_number(path, "after", after);
         rc = ctl_get(ctl, ctl_query(path, "name", ctl->name), &page);
-        ctl_add_page(ret_root, page);
         size_t got = gtm_json_count(gtm_json_get(page, "items"));
+        ctl_add_page(ret_root, page);
         left -= got < left ? got : left;
         more = gtm_json_type(gtm_json_get(page, "next")) == GTM_JSON_NUMBER && got > 0;
         after = gtm_json_i64(page, "next", 0);

@@ -5,6 +5,7 @@
 #include "gtm/ctl/order.h"
 
 #include "gtm/base/clock.h"
+#include "gtm/base/json_move.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
@@ -286,33 +287,16 @@ static int get_pool_by_pool(struct ctl *ctl, const char *region, struct gtm_json
     return rc;
 }
 
-static int get_pages(struct ctl *ctl, const char *region, struct gtm_json *items)
-{
-    int64_t after = 0;
-    int rc;
-
-    do {
-        struct gtm_json *page = NULL;
-        char *path = ctl_query(ctl_path("/api/v1/endpoints?limit=10000"), "region", region);
-        rc = ctl_get(ctl, ctl_query_number(path, "after", after), &page);
-        EACH_ITEM(e, gtm_json_get(page, "items"))
-            gtm_json_append(items, gtm_json_copy(e));
-        after = gtm_json_i64(page, "next", 0);
-        gtm_json_free(page);
-    } while (after > 0);
-    return rc;
-}
-
 int ctl_all_endpoints(struct ctl *ctl, const char *region, struct gtm_json *items)
 {
-    struct gtm_json *routes = NULL;
-    int rc = ctl_get(ctl, ctl_path("/api/v1/routes"), &routes);
+    struct gtm_json *root = NULL;
     bool has_route = false;
+    int rc = ctl_node_takes(ctl, "/api/v1/endpoints", "region", &has_route);
 
-    EACH_ITEM(route, gtm_json_get(routes, "items"))
-        has_route |= gtm_json_is(route, "path", "/api/v1/endpoints");
-    gtm_json_free(routes);
-    if (rc != CTL_OK)
-        return rc;
-    return has_route ? get_pages(ctl, region, items) : get_pool_by_pool(ctl, region, items);
+    if (rc != CTL_OK || !has_route)
+        return rc != CTL_OK ? rc : get_pool_by_pool(ctl, region, items);
+    rc = ctl_get_pages(ctl, ctl_query(ctl_path("/api/v1/endpoints"), "region", region), &root);
+    gtm_json_move_items(items, gtm_json_get(root, "items"));
+    gtm_json_free(root);
+    return rc;
 }

@@ -116,8 +116,8 @@ int ctl_show_text(const struct ctl *ctl, const struct gtm_json *root, struct gtm
 /* An envelope as the API makes them, for what gtmctl puts together: add "item" or "items". The
  * revision comes from `like`, or is left out. Returns a new root. */
 struct gtm_json *ctl_envelope(const char *kind, const struct gtm_json *like);
-/* Appends copies of a page's items to the envelope *all, which is made if it is NULL. */
-void ctl_add_page(struct gtm_json **all, const struct gtm_json *page);
+/* Moves a page's items to the envelope *all, which is made if it is NULL. */
+void ctl_add_page(struct gtm_json **all, struct gtm_json *page);
 
 /* ---- YAML (yaml.c) ---- */
 

@@ -3,6 +3,7 @@
  * Tables and fields. See show.h.
  */
 #include "gtm/base/clock.h"
+#include "gtm/base/json_move.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/show.h"
@@ -54,7 +55,7 @@ static void add_value(struct gtm_buf *out, const struct gtm_json *v)
         break;
     case GTM_JSON_NUMBER:
         if (fabs(num) < 1e15 && num == floor(num))
-            gtm_buf_addf(out, "%" PRId64, (int64_t)num);
+            gtm_buf_add_i64(out, (int64_t)num);
         else
             gtm_buf_addf(out, "%.10g", num);
         break;
@@ -272,6 +273,12 @@ static void grid_fit(struct grid *g)
     find_flowing(g);
 }
 
+static void add_blanks(struct gtm_buf *out, size_t count)
+{
+    while (count-- > 0)
+        gtm_buf_addc(out, ' ');
+}
+
 static void print_row(const struct ctl *ctl, struct gtm_buf *out, const struct grid *g, size_t r)
 {
     size_t last = g->columns - 1, at = row_width(g);
@@ -280,11 +287,11 @@ static void print_row(const struct ctl *ctl, struct gtm_buf *out, const struct g
         last--;
     for (size_t c = 0; c <= last; c++) {
         const char *text = g->cells[r * g->columns + c];
-        int pad = g->widths[c] > ctl_width(text) ? (int)(g->widths[c] - ctl_width(text)) : 0;
+        size_t width = ctl_width(text), pad = g->widths[c] > width ? g->widths[c] - width : 0;
         if (g->below[c])
             continue;
         if (g->shown[c]->right)
-            gtm_buf_addf(out, "%*s", pad, "");
+            add_blanks(out, pad);
         if (r > 0 && g->shown[c]->kind == CTL_COL_WORD)
             ctl_add_word(ctl, out, text);
         else if (c == g->flowing && c > 0)
@@ -292,7 +299,7 @@ static void print_row(const struct ctl *ctl, struct gtm_buf *out, const struct g
         else
             ctl_fold(out, text, &(struct ctl_fold){0, 2, last == 0 ? g->limit : 0});
         if (!g->shown[c]->right && c < last)
-            gtm_buf_addf(out, "%*s", pad, "");
+            add_blanks(out, pad);
         gtm_buf_adds(out, c == last ? "\n" : "  ");
     }
 }
@@ -550,13 +557,11 @@ struct gtm_json *ctl_envelope(const char *kind, const struct gtm_json *like)
     return root;
 }
 
-void ctl_add_page(struct gtm_json **all, const struct gtm_json *page)
+void ctl_add_page(struct gtm_json **all, struct gtm_json *page)
 {
     if (*all == NULL) {
         *all = ctl_envelope(ctl_text(page, "kind"), page);
         gtm_json_add_array(*all, "items");
     }
-    struct gtm_json *items = gtm_json_get(*all, "items");
-    EACH_ITEM(item, gtm_json_get(page, "items"))
-        gtm_json_append(items, gtm_json_copy(item));
+    gtm_json_move_items(gtm_json_get(*all, "items"), gtm_json_get(page, "items"));
 }

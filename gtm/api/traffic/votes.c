@@ -31,6 +31,7 @@ struct votes_job {
     uint64_t revision, total;
     uint64_t next; /* 0: there is no more */
     int64_t until_ms;
+    bool with_history;
     struct gtm_json *vantages;
     struct row *rows;
     size_t count;
@@ -38,7 +39,7 @@ struct votes_job {
 
 struct asking {
     size_t first, end; /* pools */
-    bool only_unwell;
+    bool only_unwell, with_history;
     struct gtm_api_page page;
 };
 
@@ -199,7 +200,8 @@ static void gather(struct votes_job *job, const struct gtm_api_parts *d, const s
             struct row *row = &job->rows[job->count++];
             row->item = endpoint_json(d, p, e);
             add_ballot(row->item, ballots, ballot);
-            gtm_history_read(d->history, at, row->history);
+            if (ask->with_history)
+                gtm_history_read(d->history, at, row->history);
             votes_read += ballot->votes_read;
         }
     }
@@ -213,10 +215,11 @@ static double share_of(unsigned part_s, unsigned known_s)
     return round(1e4 * part_s / known_s) / 1e4;
 }
 
+/* Without steps, the list is empty. */
 static void print_history(struct gtm_buf *out, const struct gtm_history_step *steps)
 {
     gtm_buf_adds(out, ",\"history\":[");
-    for (size_t i = 0; i < GTM_HISTORY_STEPS; i++) {
+    for (size_t i = 0; steps && i < GTM_HISTORY_STEPS; i++) {
         const struct gtm_history_step *step = &steps[i];
         gtm_buf_adds(out, i ? "," : "");
         if (step->known_s == 0)
@@ -261,7 +264,7 @@ static char *votes_build(void *arg)
     for (size_t i = 0; i < job->count; i++) {
         gtm_buf_adds(&out, i ? "," : "");
         print_open(&out, job->rows[i].item);
-        print_history(&out, job->rows[i].history);
+        print_history(&out, job->with_history ? job->rows[i].history : NULL);
         gtm_buf_addc(&out, '}');
         gtm_json_free(job->rows[i].item);
         job->rows[i].item = NULL;
@@ -288,15 +291,18 @@ static void votes_fini(void *arg)
 static bool read_asking(struct gtm_api_req *req, const struct gtm_intent *intent,
                         struct asking *ret)
 {
-    const char *only = gtm_api_query(req, "only");
+    const char *only = gtm_api_query(req, "only"), *without = gtm_api_query(req, "without");
     int pool;
     if (!gtm_api_query_name(req, "pool", GTM_REF_POOL, &pool))
         return false;
     if (only && strcmp(only, "unwell") != 0)
         return gtm_api_bad_request(req, "only must be unwell, or left out");
+    if (without && strcmp(without, "history") != 0)
+        return gtm_api_bad_request(req, "without must be history, or left out");
     *ret = (struct asking){.first = pool < 0 ? 0 : (size_t)pool,
                            .end = pool < 0 ? intent->pools_count : (size_t)pool + 1,
-                           .only_unwell = only != NULL};
+                           .only_unwell = only != NULL,
+                           .with_history = !without};
     return gtm_api_query_u64(req, "limit", LIMIT_DEFAULT, 1, LIMIT_MAX, &ret->page.limit) &&
            gtm_api_query_u64(req, "after", 0, 0, INT64_MAX, &ret->page.after);
 }
@@ -329,6 +335,7 @@ void gtm_api_get_votes(struct gtm_api_req *req)
     gtm_history_look(d->history, facts);
     job->revision = gtm_publisher_revision(d->publisher);
     job->until_ms = gtm_history_until_ms(d->history);
+    job->with_history = ask.with_history;
     job->vantages = vantages_json(ballots);
     gather(job, d, &ask, ballots);
     gtm_ballots_close(ballots);

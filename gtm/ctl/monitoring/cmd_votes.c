@@ -13,29 +13,27 @@
 
 /* A page becomes part of the first one, which is made without its "next". Histories are left out:
  * of 100,000 endpoints they would be a gigabyte. */
-static void take_page(struct gtm_json **all, const struct gtm_json *page)
+static void take_page(struct gtm_json **all, struct gtm_json *page)
 {
     if (*all == NULL) {
         *all = ctl_envelope("VoteList", page);
         gtm_json_add(*all, "vantages", gtm_json_copy(gtm_json_get(page, "vantages")));
         gtm_json_add_array(*all, "items");
     }
-    struct gtm_json *items = gtm_json_get(*all, "items");
-    EACH_ITEM(item, gtm_json_get(page, "items")) {
-        struct gtm_json *copy = gtm_json_append_object(items);
-        const struct gtm_json *history = gtm_json_get(item, "history");
-        EACH_ITEM(m, item)
-            if (m != history)
-                gtm_json_add(copy, gtm_json_key(m), gtm_json_copy(m));
-    }
+    struct gtm_json *items = gtm_json_get(page, "items");
+    for (struct gtm_json *item = gtm_json_first(items); item != NULL; item = gtm_json_next(item))
+        gtm_json_without(item, "history");
+    ctl_add_page(all, page);
 }
 
 static int get_all(struct ctl *ctl, struct gtm_json **ret_all)
 {
-    int rc = CTL_OK;
+    bool omits = false;
+    int rc = ctl_node_takes(ctl, "/api/v1/health/votes", "without", &omits);
     for (int64_t after = 0, before = -1; rc == CTL_OK && after > before;) {
         struct gtm_json *page = NULL;
         char *path = ctl_query_number(ctl_path("/api/v1/health/votes?limit=1000"), "after", after);
+        path = ctl_query(path, "without", omits ? "history" : NULL);
         rc = ctl_get(ctl, ctl_query(path, "pool", ctl->pool), &page);
         if (rc == CTL_OK)
             take_page(ret_all, page);

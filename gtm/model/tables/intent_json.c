@@ -3,6 +3,8 @@
  * The intent as JSON in the file's own shape with all defaults filled in, and the schema and
  * reference of both files. See gtm/model/intent.h, gtm/model/schema/config_doc.h.
  */
+#include "gtm/model/tables/intent_json.h"
+
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/config_doc.h"
 #include "gtm/model/schema/schema_forms.h"
@@ -457,7 +459,30 @@ static void add_kept(struct gtm_json *root, const struct gtm_intent *intent)
         add_regions(health, "vantages", intent, intent->vantages, intent->vantages_count);
 }
 
-struct gtm_json *gtm_intent_to_json(const struct gtm_intent *intent)
+static bool is_chosen(const char *chosen, const char *word)
+{
+    return !chosen || strcmp(chosen, word) == 0;
+}
+
+/* The sections that are not kept as JSON. Without a key, or a name, all are added. */
+static void add_built(struct gtm_json *root, const struct gtm_intent *intent, const char *key,
+                      const char *name)
+{
+    struct gtm_json *list = is_chosen(key, "pools") ? gtm_json_add_array(root, "pools") : NULL;
+    for (size_t i = 0; list && i < intent->pools_count; i++)
+        if (is_chosen(name, intent->pools[i].name))
+            add_pool(list, intent, &intent->pools[i]);
+    list = is_chosen(key, "policies") ? gtm_json_add_array(root, "policies") : NULL;
+    for (size_t i = 0; list && i < intent->policies_count; i++)
+        if (is_chosen(name, intent->policies[i].name))
+            add_policy(list, intent, &intent->policies[i]);
+    list = is_chosen(key, "zones") ? gtm_json_add_array(root, "zones") : NULL;
+    for (size_t i = 0; list && i < intent->zones_count; i++)
+        if (is_chosen(name, intent->zones[i].name))
+            add_zone(list, intent, &intent->zones[i]);
+}
+
+static struct gtm_json *kept_to_json(const struct gtm_intent *intent)
 {
     struct gtm_json *root = gtm_json_object();
     if (!root)
@@ -465,14 +490,30 @@ struct gtm_json *gtm_intent_to_json(const struct gtm_intent *intent)
     add_kept(root, intent);
     if (!gtm_json_get(root, "rules"))
         add_default_rules(root, intent);
-    struct gtm_json *pools = gtm_json_add_array(root, "pools");
-    for (size_t i = 0; i < intent->pools_count; i++)
-        add_pool(pools, intent, &intent->pools[i]);
-    struct gtm_json *policies = gtm_json_add_array(root, "policies");
-    for (size_t i = 0; i < intent->policies_count; i++)
-        add_policy(policies, intent, &intent->policies[i]);
-    struct gtm_json *zones = gtm_json_add_array(root, "zones");
-    for (size_t i = 0; i < intent->zones_count; i++)
-        add_zone(zones, intent, &intent->zones[i]);
+    return root;
+}
+
+struct gtm_json *gtm_intent_to_json(const struct gtm_intent *intent)
+{
+    struct gtm_json *root = kept_to_json(intent);
+    add_built(root, intent, NULL, NULL);
+    return root;
+}
+
+struct gtm_json *gtm_intent_section_to_json(const struct gtm_intent *intent, const char *key,
+                                            const char *name)
+{
+    struct gtm_json *kept = kept_to_json(intent), *root = kept ? gtm_json_object() : NULL;
+    const struct gtm_json *section = gtm_json_get(kept, key);
+    if (name && gtm_json_type(section) == GTM_JSON_ARRAY) {
+        struct gtm_json *list = gtm_json_add_array(root, key);
+        EACH_ITEM(item, section)
+            if (gtm_json_is(item, "name", name))
+                gtm_json_append(list, gtm_json_copy(item));
+    } else if (section) {
+        gtm_json_add(root, key, gtm_json_copy(section));
+    }
+    gtm_json_free(kept);
+    add_built(root, intent, key, name);
     return root;
 }

@@ -110,6 +110,18 @@ def test_the_endpoints_of_all_pools_are_paged_and_filtered():
         assert [node.get(f"/endpoints?{query}").status for query in ("region=mars", "region=", "limit=0")] == [404, 404, 400]
 
 
+def test_a_section_of_the_configuration_is_as_in_the_whole(world):
+    node, _ = world
+    whole = node.get("/config").item["intent"]
+    for key, section in whole.items():
+        assert check(node.get(f"/config?section={key}"), "Config")["intent"] == {key: section}
+        if isinstance(section, list):
+            assert node.get(f"/config?section={key}&name={section[-1]['name']}").item["intent"] == {key: section[-1:]}
+            assert node.get(f"/config?section={key}&name=").item["intent"] == {key: []}
+    assert node.get("/config?section=").item["intent"] == node.get("/config?section=fleets").item["intent"] == {}
+    assert node.get("/config?name=www").status == 400
+
+
 def test_records_are_sorted_and_filtered(world):
     def found(query):
         records = check(world[0].get(f"/zones/example.com/records?{query}"), "RecordList")

@@ -120,7 +120,7 @@ def test_a_route_that_the_node_lacks_asks_for_an_upgrade(tmp_path, detail, upgra
 def test_endpoints_are_listed_by_pages_or_else_pool_by_pool(tmp_path, has_route):
     """gtmd 0.3.0 lacks /endpoints."""
     every = [{"pool": pool, "name": region, "region": region} for pool in "ab" for region in ("us", "eu")]
-    lists = {"/routes": [{"path": "/api/v1/pools"}] + [{"path": "/api/v1/endpoints"}] * has_route, "/regions": [{"name": "eu"}]}
+    lists = {"/routes": [{"path": "/api/v1/endpoints" if has_route else "/api/v1/other", "query": ["region"]}], "/regions": [{"name": "eu"}]}
     if not has_route:
         lists |= {"/pools": [{"name": "a"}, {"name": "b"}], "/pools/a/endpoints": every[:2], "/pools/b/endpoints": every[2:]}
 

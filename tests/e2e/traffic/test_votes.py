@@ -34,6 +34,8 @@ def test_a_standalone_node_is_its_own_only_vantage():
         assert (votes(first), first["agree"], first["needs"], first["of"]) == (["up"], 1, 1, 1)
         assert 0 < first["votes"][0]["latency_seconds"] < 1
         assert first["checks"] == [f"{address(11)}:{WEB_PORT}, http /healthz every 200 ms"]
+        assert [row["history"] for row in rows(node, "?without=history").values()] == [[]] * 3
+        assert node.get("/health/votes?without=").status == 400
         assert first["history"][:46] == [None] * 46 and first["history"][47] == {"down": 0, "degraded": 0}
 
         servers[1].set("503")
