@@ -49,12 +49,13 @@ struct prober {
 };
 
 struct connection {
-    struct event ev; /* stays added while the connection is idle, which saves two system calls */
+    struct event ev; /* edge-triggered, so that it is added only once */
     struct peer *peer;
     LIST_ENTRY(connection) of_idle;
     struct run *run; /* NULL while idle */
     uint64_t expires_ns;
     bool watched; /* it is news when the server closes it */
+    bool closed;  /* by the server; no further event tells of that */
 };
 
 struct run {
@@ -69,16 +70,6 @@ struct run {
 /* --- connections --- */
 
 static void on_event(evutil_socket_t fd, short what, void *ctx);
-
-static bool wait_for(struct connection *c, short what)
-{
-    if ((event_get_events(&c->ev) & (EV_READ | EV_WRITE)) == what)
-        return true;
-    event_del(&c->ev);
-    event_assign(&c->ev, c->peer->io->base, event_get_fd(&c->ev), (short)(what | EV_PERSIST),
-                 on_event, c);
-    return event_add(&c->ev, NULL) == 0;
-}
 
 static void hang_up(struct connection *c)
 {
@@ -131,6 +122,8 @@ static struct health_outcome release(struct run *run)
     if (c && run->reader.reusable && !run->fresh && !*run->unsent) {
         c->run = NULL;
         LIST_INSERT_HEAD(&c->peer->idle, c, of_idle);
+        if (c->closed)
+            event_active(&c->ev, EV_READ, 0);
     } else if (c) {
         hang_up(c);
     }
@@ -169,7 +162,8 @@ static void dial(struct run *run)
     c->run = run;
     c->expires_ns = run->probe->start_ns + LIFE_NS;
     run->connection = c;
-    event_assign(&c->ev, p->peer->io->base, fd, EV_WRITE | EV_PERSIST, on_event, c);
+    event_assign(&c->ev, p->peer->io->base, fd, EV_READ | EV_WRITE | EV_CLOSED | EV_ET | EV_PERSIST,
+                 on_event, c);
     if (event_add(&c->ev, NULL) != 0)
         fail(run, ENOMEM);
 }
@@ -207,20 +201,20 @@ static void on_connected(struct run *run)
     }
 }
 
-/* On a new connection, the first send also tells whether it was made. */
-static void send_request(struct run *run)
+/* On a new connection, the first send also tells whether it was made. Returns false if the run
+ * has lost the connection. */
+static bool send_request(struct run *run)
 {
     struct connection *c = run->connection;
     ssize_t n = send(event_get_fd(&c->ev), run->unsent, strlen(run->unsent), MSG_NOSIGNAL);
     if (n < 0 && errno != EAGAIN && errno != EINTR) {
         (run->connected ? on_broken : fail)(run, errno);
-        return;
+        return false;
     }
     if (n > 0 && !run->connected)
         on_connected(run);
     run->unsent += n > 0 ? n : 0;
-    if (!wait_for(c, *run->unsent ? EV_WRITE : EV_READ))
-        fail(run, ENOMEM);
+    return true;
 }
 
 /* Was this meant for the previous request, or for the idle connection? Some servers send a body
@@ -242,9 +236,9 @@ static bool receive_some(struct run *run, int fd)
     if (n <= 0) {
         on_broken(run, n < 0 ? errno : 0);
     } else if (health_http1_read(&run->reader, data, (size_t)n)) {
-        if ((size_t)n == sizeof(data))
-            return true;
-        health_connect_acknowledge(fd);
+        if ((size_t)n < sizeof(data))
+            health_connect_acknowledge(fd);
+        return true;
     } else if (is_left_over(run)) {
         try_again(run);
     } else if (run->reader.answer.outcome.flaw == HEALTH_FLAW_NOT_HTTP &&
@@ -262,17 +256,24 @@ static void receive(struct run *run, int fd)
     for (unsigned i = 0; i < READS_MAX; i++)
         if (!receive_some(run, fd))
             return;
+    /* Adding the event again reports what is left. */
+    event_del(&run->connection->ev);
+    if (event_add(&run->connection->ev, NULL) != 0)
+        fail(run, ENOMEM);
 }
 
 static void on_event(evutil_socket_t fd, short what, void *ctx)
 {
     struct connection *c = ctx;
-    if (!c->run) /* closed, or it has sent something that nobody asked for */
-        lose(c);
-    else if (what & EV_READ)
+    c->closed = c->closed || (what & EV_CLOSED);
+    if (c->run && *c->run->unsent && !send_request(c->run))
+        return;
+    if (!(what & EV_READ))
+        return;
+    if (c->run)
         receive(c->run, fd);
-    else
-        send_request(c->run);
+    else /* closed, or it has sent something that nobody asked for */
+        lose(c);
 }
 
 static void http1_start(void *ctx, struct health_probe *probe, bool fresh)

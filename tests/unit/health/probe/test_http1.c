@@ -491,6 +491,23 @@ static void both_clients_tell_of_a_closed_idle_connection(void **state)
     bed_fini(&b);
 }
 
+/* One event stands for both. */
+static void a_close_right_behind_the_answer_is_told(void **state)
+{
+    static struct bed b;
+    bed_init(&b);
+    b.io.on_hangup = on_hangup;
+    open_target(&b, &health_probe_http1);
+    for (int round = 0; round < 3; round++)
+        assert_string_equal(check(&b, OK FINE, strlen(OK FINE), round == 2), "HTTP 200");
+    uint64_t until_ns = gtm_mono_ns(gtm_clock_system()) + UINT64_C(20000000000);
+    while (!b.told && gtm_mono_ns(gtm_clock_system()) < until_ns)
+        event_base_loop(b.io.base, EVLOOP_NONBLOCK);
+    assert_ptr_equal(b.told, b.prober);
+    close_target(&b);
+    bed_fini(&b);
+}
+
 static void a_close_during_a_check_is_told_to_the_other_targets(void **state)
 {
     static struct bed b;
@@ -545,6 +562,7 @@ int main(void)
         cmocka_unit_test(what_was_sent_without_a_request_is_not_judged),
         cmocka_unit_test(what_has_arrived_is_read_in_one_turn),
         cmocka_unit_test(both_clients_tell_of_a_closed_idle_connection),
+        cmocka_unit_test(a_close_right_behind_the_answer_is_told),
         cmocka_unit_test(a_close_during_a_check_is_told_to_the_other_targets),
         cmocka_unit_test(an_overlapping_check_takes_no_kept_connection),
     };
