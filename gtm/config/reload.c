@@ -366,6 +366,11 @@ static void on_watch(void *arg)
     gtm_timer_start(reload->watch, again ? GEO_SETTLE_MS : GEO_WATCH_MS);
 }
 
+static void on_zones_soon(void *arg)
+{
+    gtm__reload_next(arg);
+}
+
 struct gtm_reload *gtm_reload_new(const struct gtm_reload_opts *opts)
 {
     struct gtm_reload *reload = gtm_calloc(1, sizeof(*reload));
@@ -376,8 +381,9 @@ struct gtm_reload *gtm_reload_new(const struct gtm_reload_opts *opts)
     gtm_trial_follow(opts->now->node);
     reload->status.config_ok = reload->status.geo_ok = true;
     reload->watch = gtm_timer_new(opts->loop, on_watch, reload);
-    if (!reload->watch) {
-        gtm_free(reload);
+    reload->zones_soon = gtm_timer_new(opts->loop, on_zones_soon, reload);
+    if (!reload->watch || !reload->zones_soon) {
+        gtm_reload_free(reload);
         return NULL;
     }
     gtm_timer_start(reload->watch, GEO_WATCH_MS);
@@ -409,6 +415,7 @@ void gtm_reload_free(struct gtm_reload *reload)
     gtm__job_free(reload->prepared);
     gtm__zones_free(reload);
     gtm_timer_free(reload->watch);
+    gtm_timer_free(reload->zones_soon);
     gtm_free(reload);
 }
 

@@ -97,6 +97,7 @@ struct gtm_reload {
     struct gtm_reload_parts parts; /* all NULL before gtm_reload_first */
     struct gtm_in_force *now;      /* opts.now */
     struct gtm_timer *watch;
+    struct gtm_timer *zones_soon; /* so that zones that become due together share a job */
     struct gtm_reload_status status;
     bool geo_due;              /* a changed database was seen */
     struct gtm_geo_print seen; /* of the last load, also a failed one */

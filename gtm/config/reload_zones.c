@@ -77,7 +77,7 @@ void gtm_reload_zone(struct gtm_reload *reload, size_t zone)
         reload->zones[zone].due = true;
         reload->zones_due++;
     }
-    gtm__reload_next(reload);
+    gtm_timer_soon(reload->zones_soon, 0);
 }
 
 /* --- the job --- */

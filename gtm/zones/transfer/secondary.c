@@ -19,6 +19,7 @@
 #include <sys/stat.h>
 
 #define TICK_MS         200
+#define LOAD_PAUSE_US   200 /* for each zone: a load takes about 2 us for each that there is */
 #define REFRESH_MIN_S   2
 #define RETRY_MIN_S     1
 #define FIRST_LOAD_MS   60000
@@ -216,6 +217,7 @@ static void on_tick(void *arg)
 {
     struct gtm_secondary *s = arg;
     int64_t now_ms = (int64_t)gtm_mono_ms(s->opts.clock);
+    bool loads = now_ms >= s->load_ms;
     gtm_timer_start(s->timer, TICK_MS);
     gtm_trial_end_shared(false);
     if (s->paused)
@@ -229,9 +231,11 @@ static void on_tick(void *arg)
         gtm_invariant(z < s->opts.now->intent->zones_count,
                       "which zones are copies is followed with each intent");
         hear(s, c);
-        if (c->load_due)
+        if (c->load_due && loads) {
+            c->load_due = false;
+            s->load_ms = now_ms + (int64_t)(s->zones_count * LOAD_PAUSE_US / 1000);
             s->opts.copied(s->opts.ctx, z);
-        c->load_due = false;
+        }
         if (c->due || now_ms >= c->next.mono_ms)
             gtm__queue_add(s->queue, c);
     }

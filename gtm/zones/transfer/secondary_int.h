@@ -54,8 +54,9 @@ struct gtm__transfer {
     struct dns_zone *have; /* the copy that is served, or NULL */
     bool has_copy;         /* also one that is still being loaded */
     uint32_t have_serial;
-    bool force;              /* take what the first that answers has */
-    bool partial;            /* of several primaries, only the sender of a NOTIFY is asked */
+    bool force;   /* take what the first that answers has */
+    bool direct;  /* a first copy from the only primary is tried without a query for the serial */
+    bool partial; /* of several primaries, only the sender of a NOTIFY is asked */
     struct gtm_network told; /* who sent a NOTIFY stands first; family 0 = nobody did */
     struct gtm_copies *copies;
     struct gtm__transfer_from *primaries;
@@ -118,6 +119,7 @@ struct gtm_secondary {
     struct gtm_timer *timer;
     struct gtm_rand rand;
     bool started, paused;
+    int64_t load_ms;            /* monotonic: new copies wait until then, to be loaded together */
     struct gtm_map *copies;     /* by name; owns them */
     struct gtm__copy **by_zone; /* of the intent in force; NULL = it has no primaries */
     size_t zones_count, zones_cap;

@@ -42,6 +42,7 @@ struct gtm__lane {
 
 struct gtm__primary {
     struct gtm__lane lanes[KINDS];
+    bool has_answered;
     unsigned timeouts;     /* in a row */
     uint64_t timed_out_ms; /* monotonic: when it last failed to answer both by UDP and by TCP */
     /* A refresh is waiting for it: a short time, or the full time because no other one answers. */
@@ -174,6 +175,8 @@ static struct gtm__transfer *transfer_new(struct gtm__queue *q, const struct gtm
     t->partial = t->count < conf->primaries_count;
     t->told = c->told;
     t->has_copy = c->loaded || fetched;
+    t->direct = !t->has_copy && !c->failures && conf->primaries_count == 1 &&
+                t->primaries->primary->has_answered && !t->primaries->primary->timeouts;
     t->have_serial = fetched ? c->fetched_serial : c->serial;
     if (c->loaded)
         t->have = dns_zone_ref(gtm_compiled_zone(opts->now->compiled, c->zone));
@@ -215,6 +218,7 @@ static void note_answers(const struct gtm__transfer *t, uint64_t now_ms)
         struct gtm__primary *p = from->primary;
         if (from->probe)
             *from->probe = false;
+        p->has_answered |= from->answered;
         if (from->replied)
             p->timeouts = 0;
         else if (from->timed_out && !is_silent(p))
@@ -244,8 +248,11 @@ static void on_done(void *arg)
     c->interrupted = t->rc == GTM_ESTATE;
     note_answers(t, gtm_mono_ms(s->opts.clock));
     /* Loading costs something for every zone that there is, so a burst is loaded together. */
-    if (c->named && gtm__copy_refreshed(s, c, t) && !w->lane->running &&
-        TAILQ_EMPTY(&w->lane->waiting))
+    bool news = c->named && gtm__copy_refreshed(s, c, t);
+    bool last = !w->lane->running && TAILQ_EMPTY(&w->lane->waiting);
+    if (news && (last || w->lane->kind == NOTIFIED))
+        s->load_ms = 0;
+    if (news && last)
         gtm_timer_start(s->timer, 0);
     gtm__transfer_free(t);
     if (c->named && c->due)

@@ -168,7 +168,10 @@ static int judge(struct gtm__transfer *t, int rc)
 static int refresh(struct gtm__transfer *t)
 {
     struct gtm__transfer_from *from;
-    int rc = ask_all(t);
+    int rc = t->direct ? fetch(t, t->primaries) : GTM_EUNREACHABLE;
+    if (rc == GTM_OK || rc == GTM_ESTATE)
+        return rc;
+    rc = ask_all(t);
     if (rc != GTM_OK)
         return rc;
     while ((from = next_from(t)) != NULL) {
