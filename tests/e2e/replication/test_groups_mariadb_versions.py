@@ -12,6 +12,7 @@ from other_pytest import run_with
     ("mariadb-forky", "replication/test_groups_mysql_fencing.py", "mariadb"),
     ("mariadb-forky", "replication/test_groups_mysql_tls.py", "mariadb"),
     ("mariadb-forky", "replication/test_groups_mysql_lost_rows.py", "mariadb"),
+    ("mariadb-forky", "traffic/test_checks_mysql.py", "mariadb"),
 ])
 def test_newest(folders, path, selection):
     run_with(folders, path, selection)
