@@ -137,6 +137,8 @@ static int wait_served(struct ctl *ctl, int64_t rev)
     while (ctl_now_ms() <= deadline_ms) {
         struct gtm_json *root = NULL;
         int rc = ctl_get(ctl, ctl_path("/api/v1/intent"), &root);
+        /* The answer lists every file, and making it competes with loading them. */
+        size_t files = gtm_json_count(gtm_json_pointer(root, "/item/files"));
         const struct gtm_json *item = gtm_json_get(root, "item");
         bool served = gtm_json_i64(item, "served_rev", 0) >= rev;
         const char *problem = gtm_json_str(item, "problem", NULL);
@@ -146,7 +148,7 @@ static int wait_served(struct ctl *ctl, int64_t rev)
         gtm_json_free(root);
         if (rc != CTL_OK || served)
             return rc;
-        ctl_sleep_ms(WAIT_STEP_MS);
+        ctl_sleep_ms(WAIT_STEP_MS + (unsigned)files / 20);
     }
     return ctl_fail(CTL_RUNNING, "revision %" PRId64 " is not active on this node yet", rev);
 }

@@ -13,9 +13,10 @@ from harness import ZONE, settle, wait_for
 from lengths import long
 from node_steps import restart
 from recover_world import listening_cluster, lose, recover, start_empty, wait_following
+from releases import previous_release
 
 IN_ORDER = True
-COUNT = 800
+COUNT, SHORT = 800, 750  # the list of the second still fits
 CONFIG = "regions: [{name: us-east}, {name: eu-west}]\nrollout: {steps: [node], wait: 1s}\nzones:\n"
 
 
@@ -23,10 +24,10 @@ def file_of(number):
     return f"{'long-' * 46}{number}.zone"
 
 
-def write(world, last):
+def write(world, last, count=COUNT):
     """Zones that differ, of which the first has the address 192.0.2.LAST."""
-    (world.files / "cluster.yaml").write_text(CONFIG + "".join(f"  - {{name: z{i}.test, file: {file_of(i)}}}\n" for i in range(COUNT)))
-    for i in range(COUNT):
+    (world.files / "cluster.yaml").write_text(CONFIG + "".join(f"  - {{name: z{i}.test, file: {file_of(i)}}}\n" for i in range(count)))
+    for i in range(count):
         (world.files / file_of(i)).write_text(ZONE.replace("192.0.2.99", f"10.0.{i >> 8}.{i & 255}" if i else f"192.0.2.{last}"))
     return str(world.files / "cluster.yaml")
 
@@ -120,3 +121,24 @@ def test_a_node_starts_without_etcd_and_recovers_a_list_that_it_never_had(world)
     stored = json.loads(world.etcd.get(f"intent/rev/{rev:010}"))
     files = us.get("/intent").item["files"] + [stored["list"]]
     assert {"blob/" + c["sha256"] for f in files for c in f.get("blobs", [f])} <= set(world.etcd.keys("blob/"))
+
+
+@long
+def test_the_previous_release_serves_a_short_list_and_is_named_for_a_long_one(world):
+    us, eu = world.nodes
+    expect(us, "apply", "-f", write(world, 8, count=SHORT), "--yes", "--allow-mass-delete")
+    settle(world.nodes, lambda n: n.answers("plain.z0.test"), ["192.0.2.8"], 60)
+    eu.stop()
+    eu.release = previous_release()
+    restart(eu)
+    wait_for(lambda: {n["name"]: n["level"] for n in us.get("/nodes").items}.get(eu.name) == 3, "it has registered")
+    ran = us.ctl("apply", "-f", write(world, 1), "--yes")
+    assert ran.code != 0 and f"node {eu.name} runs gtm 0.3.0" in " ".join(ran.err.split()), ran.err
+    expect(us, "apply", "-f", write(world, 9, count=SHORT), "--yes")
+    settle(world.nodes, lambda n: n.answers("plain.z0.test"), ["192.0.2.9"], 60)
+    eu.stop()
+    eu.release = None
+    restart(eu)
+    wait_for(lambda: {n["level"] for n in us.get("/nodes").items} == {4}, "it is upgraded")
+    expect(us, "apply", "-f", write(world, 1), "--yes")
+    serves(world, 1)
