@@ -14,9 +14,12 @@
 #include "gtm/ctl/show.h"
 #include "gtm/model/revision/claim.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 /* ---- kinds ---- */
 
@@ -110,11 +113,23 @@ static int write_file(const struct ctl *ctl, const char *dir, const char *name,
         rc = gtm_error_at(&err, GTM_EEXIST, path, 0, 0,
                           "a different file exists there; --yes overwrites it");
     if (rc == GTM_OK)
-        rc = gtm_fs_write_atomic(path, text->data != NULL ? text->data : "", text->len, 0644, &err);
+        rc = gtm_fs_write_quick(path, text->data != NULL ? text->data : "", text->len, 0644, &err);
     gtm_free(there);
     gtm_free(folder);
     gtm_free(path);
     return rc == GTM_OK ? CTL_OK : ctl_fail_with(CTL_FAILED, &err);
+}
+
+/* One sync for thousands of files. */
+static int sync_folder(const char *dir)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = fd >= 0 && syncfs(fd) == 0
+                 ? CTL_OK
+                 : ctl_fail(CTL_FAILED, "%s: the files may not be on the disk: %s", dir,
+                            strerror(errno));
+    gtm_fs_close(fd);
+    return rc;
 }
 
 static int export_files(struct ctl *ctl, const struct gtm_manifest *manifest)
@@ -132,7 +147,7 @@ static int export_files(struct ctl *ctl, const struct gtm_manifest *manifest)
     }
     if (rc == CTL_OK && ctl->dir == NULL && manifest->files_count > 1)
         ctl_hint("and %zu more files: -d DIR writes them all", manifest->files_count - 1);
-    return rc;
+    return rc == CTL_OK && ctl->dir != NULL ? sync_folder(ctl->dir) : rc;
 }
 
 int ctl_export(struct ctl *ctl)
