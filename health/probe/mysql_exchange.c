@@ -238,7 +238,7 @@ static bool is_about_user(unsigned code)
 /* Returns false when the probe is over. */
 static bool log_in(struct health_mysql_exchange *x, struct health_session *s)
 {
-    struct health_mysql_error error = {0};
+    struct health_mysql_error error = {.result = HEALTH_RESULT_ANSWER};
     enum health_mysql_step step = health_mysql_login(&x->mysql, &error);
     const char *user = s->spec->database->user;
     if (step == HEALTH_MYSQL_GREETED)
@@ -262,7 +262,7 @@ static bool log_in(struct health_mysql_exchange *x, struct health_session *s)
                                     "the server asks for %s: give the user an account with "
                                     "mysql_native_password or caching_sha2_password",
                                     x->mysql.plugin);
-    return health__session_fail(s, HEALTH_RESULT_ANSWER, "%s", error.text);
+    return health__session_fail(s, error.result, "%s", error.text);
 }
 
 bool health_mysql_feed(struct health_mysql_exchange *x, struct health_session *s, const char *data,

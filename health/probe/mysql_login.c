@@ -78,13 +78,14 @@ void health_mysql_read_error(struct health_mysql_packet p, struct health_mysql_e
 {
     size_t skip = p.len < 3 ? p.len : p.len >= 9 && p.data[3] == '#' ? 9 : 3; /* the SQLSTATE */
     ret->code = p.len < 3 ? 0 : p.data[1] | (unsigned)p.data[2] << 8;
+    ret->result = ret->code == ER_HOST_IS_BLOCKED ? HEALTH_RESULT_LOCAL : HEALTH_RESULT_ANSWER;
     /* The server's texts may be translated, and policy_reports_full reads the first one. */
     if (ret->code == ER_CON_COUNT_ERROR)
         snprintf(ret->text, sizeof(ret->text), "the server has too many connections (error 1040)");
     else if (ret->code == ER_HOST_IS_BLOCKED)
-        snprintf(
-            ret->text, sizeof(ret->text),
-            "the server has blocked this node's host (error 1129): run mysqladmin flush-hosts");
+        snprintf(ret->text, sizeof(ret->text),
+                 "not checked: the server has blocked this host (error 1129): run mysqladmin "
+                 "flush-hosts");
     else
         snprintf(ret->text, sizeof(ret->text), "%.*s (error %u)",
                  (int)(p.len - skip < 128 ? p.len - skip : 128), p.data + skip, ret->code);

@@ -44,6 +44,8 @@ struct health_mysql_packet {
 struct health_mysql_error {
     unsigned code;
     char text[HEALTH_EVIDENCE_BYTES]; /* as evidence */
+    /* What it makes of a check. That this host is blocked says nothing about other clients. */
+    enum health_result result;
 };
 
 enum health_mysql_step {

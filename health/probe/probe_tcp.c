@@ -207,7 +207,7 @@ static bool judge_greeting(struct run *run, const char *data, size_t len)
             return false;
     }
     if (greetings->unavailable)
-        o.result = HEALTH_RESULT_ANSWER;
+        o.result = greetings->error.result;
     else if (spec->expect_body && !health_match_feed(&run->match, &spec->needle, data, len))
         o.result = HEALTH_RESULT_BODY;
     if (greetings->unavailable || !spec->expect_body)

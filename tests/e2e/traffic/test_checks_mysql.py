@@ -153,7 +153,7 @@ def test_no_check_counts_towards_blocking_the_host(server, pki):
         assert server.value(ERRORS) == before
 
 
-def test_a_server_that_turns_this_host_away_is_down(server):
+def test_a_full_server_is_down_and_one_that_blocks_this_host_is_not_checked(server):
     def fill(clients):
         """Also the place that is kept for an administrator."""
         link = clients.enter_context(socket.create_connection((server.address, PORT)))
@@ -166,8 +166,12 @@ def test_a_server_that_turns_this_host_away_is_down(server):
                      "the full server is down", every_s=0.05, shown=lambda: told(node))
         expect_told(node, dict.fromkeys(monitors, ("up", "")))
         with changed(server, "max_connect_errors", 3):  # the clients above have not logged in
-            expect_told(node, dict.fromkeys(monitors, ("down", "the server has blocked this node's host (error 1129)")))
-        expect_told(node, dict.fromkeys(monitors, ("up", "")))
+            wait_for(lambda: all("not checked: the server has blocked this host" in text for _, text in told(node).values()),
+                     "no check can be made", shown=lambda: told(node))
+            wait_for(lambda: "error 1129" in str(node.get("/problems").items), "a problem names the block")
+            assert "down" not in [health for health, _ in told(node).values()]
+        for name in monitors:
+            expect_each(node, name, "ok")
 
 
 def test_sessions_do_no_harm(server):
