@@ -296,6 +296,7 @@ struct gtm_groups *gtm_groups_new(const struct gtm_groups_opts *opts)
     groups->opts = *opts;
     groups->docs = (struct gtm_docs){.store = opts->store, .module = "groups"};
     groups->all = gtm_map_new();
+    groups->rulings = gtm_calloc(1, sizeof(*groups->rulings));
     groups->names_timer = gtm_timer_new(opts->loop, on_names, groups);
     groups->specs_timer = gtm_timer_new(opts->loop, gtm_groups__on_specs, groups);
     groups->inputs_timer = gtm_timer_new(opts->loop, on_inputs, groups);
@@ -339,6 +340,7 @@ void gtm_groups_free(struct gtm_groups *groups)
     gtm_timer_free(groups->specs_timer);
     gtm_timer_free(groups->inputs_timer);
     gtm_map_free(groups->all, gtm_free);
+    gtm_free(groups->rulings);
     gtm_free(groups);
 }
 

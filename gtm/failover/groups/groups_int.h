@@ -68,6 +68,15 @@ struct gtm__waiter {
     void *arg;
 };
 
+/* What the safety rules say of an automatic failover. That is the same for all groups. */
+struct gtm__rulings {
+    uintptr_t intent; /* the configuration; only compared */
+    int64_t orders_head;
+    uint64_t at_ms; /* monotonic */
+    char forbidden[REPL_TEXT_BYTES], refusing_rules[REPL_RULES_BYTES];
+    struct gtm_limits limits;
+};
+
 struct gtm_groups {
     struct gtm_groups_opts opts;
     struct repl_table *table;
@@ -85,8 +94,9 @@ struct gtm_groups {
     char committed_for[REPL_NAME_BYTES]; /* the group of the last one; "" = none */
     /* When any group last changed; monotonic. 0 = not since opts.try_store was called. */
     uint64_t heard_ms;
-    uint64_t unhealthy_ms; /* as in struct gtm_limits */
-    uint64_t sweep_ms;     /* when the next is due; monotonic */
+    uint64_t unhealthy_ms;        /* as in struct gtm_limits */
+    struct gtm__rulings *rulings; /* the last ones, for reports; NULL if memory ran out */
+    uint64_t sweep_ms;            /* when the next is due; monotonic */
     struct gtm_executor *executor;
     struct gtm_error executor_error;  /* why it cannot be started */
     struct gtm_paths *paths;          /* to members; NULL until one is tried */
@@ -161,6 +171,11 @@ void gtm_groups__sweep(struct gtm_groups *groups);
 
 /* orders.c. Returns whether this node votes: it is in a probing region, and is not drained. */
 bool gtm_groups__is_vantage(const struct gtm_groups *groups);
+/* As gtm_groups_read_now for an automatic failover, but the rules may have been evaluated up to
+ * 100 ms ago, so that a walk over all groups does not cost groups times rules. Use it only to
+ * report, never to decide. */
+int gtm_groups__read_to_report(const struct gtm_groups *groups, const char *group,
+                               struct gtm_group_now *ret, struct gtm_error *err) GTM_MUST_CHECK;
 void gtm_groups__read_drills(struct gtm_groups *groups); /* sets `drill_overdue` */
 /* Fills in the executor's inputs from the configuration and the store's present overrides. */
 void gtm_groups__read_inputs(const struct gtm_groups *groups, struct gtm_executor_inputs *ret);

@@ -3,6 +3,7 @@
  * See health.h.
  */
 #include "gtm/failover/groups/groups.h"
+#include "gtm/failover/groups/groups_int.h"
 #include "replication/core/failover/voters.h"
 
 const struct repl_report *gtm_group_live_report(const struct repl_view *view, int member)
@@ -98,7 +99,7 @@ static void add_waits_for(const struct gtm_groups *groups, const char *group, st
     struct gtm_group_now now;
     struct repl_change change = {0};
     struct gtm_error err = {0};
-    if (gtm_groups_read_now(groups, group, false, NULL, &now, &err)) {
+    if (gtm_groups__read_to_report(groups, group, &now, &err)) {
         gtm_buf_addf(why, ": %s", err.text);
     } else if (now.group.view.own->asks) {
         gtm_buf_adds(why, ": a failover waits for an approval");

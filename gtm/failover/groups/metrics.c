@@ -163,7 +163,7 @@ static void add_gates(struct gtm_metrics by[FAMILIES], const struct gtm_groups *
          r < g->refusals + GTM__REFUSALS_MAX && r->gate; r++)
         gtm_metrics_sample(&by[REFUSALS], (double)r->count, "group", name, "gate", r->gate, "rule",
                            r->rule, NULL);
-    if (gtm_groups_read_now(groups, name, false, NULL, &now, NULL) != GTM_OK)
+    if (gtm_groups__read_to_report(groups, name, &now, NULL) != GTM_OK)
         return;
     repl_plan(&now.world, &request, &plan);
     for (size_t i = 0; i < plan.gates_count; i++)

@@ -18,6 +18,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define RULINGS_MS 100u
+
 static bool get_order(const struct gtm_groups *groups, const char *kind, const char *name,
                       struct gtm_order *ret)
 {
@@ -344,8 +346,20 @@ void gtm_groups__read_inputs(const struct gtm_groups *groups, struct gtm_executo
     read_limits(groups, NULL, &ret->limits);
 }
 
-int gtm_groups_read_now(const struct gtm_groups *groups, const char *group, bool planned,
-                        const char *overridden, struct gtm_group_now *ret, struct gtm_error *err)
+static void evaluate_rules(const struct gtm_groups *groups, bool planned, const char *overridden,
+                           struct gtm__rulings *ret)
+{
+    ret->intent = (uintptr_t)groups->opts.now->intent;
+    ret->orders_head = orders_revision(groups);
+    ret->at_ms = gtm_mono_ms(groups->opts.common);
+    find_refusal(groups, planned, overridden, ret->forbidden);
+    list_refusing_rules(groups, ret->refusing_rules);
+    read_limits(groups, overridden, &ret->limits);
+}
+
+static int read_group(const struct gtm_groups *groups, const char *group, const char *overridden,
+                      const struct gtm__rulings *rulings, struct gtm_group_now *ret,
+                      struct gtm_error *err)
 {
     const struct gtm__group *g = gtm_map_get(groups->all, group);
     struct gtm_rand rand;
@@ -357,8 +371,8 @@ int gtm_groups_read_now(const struct gtm_groups *groups, const char *group, bool
     const struct repl_view *view = &ret->group.view;
     if (groups->executor)
         gtm_executor_read_probe(groups->executor, &ret->group.view);
-    find_refusal(groups, planned, overridden, ret->forbidden);
-    list_refusing_rules(groups, ret->refusing_rules);
+    memcpy(ret->forbidden, rulings->forbidden, sizeof(ret->forbidden));
+    memcpy(ret->refusing_rules, rulings->refusing_rules, sizeof(ret->refusing_rules));
     list_drained_hosts(groups, ret->drained);
     gtm_rand_seed_os(&rand);
     ret->orders_head = orders_revision(groups);
@@ -375,7 +389,7 @@ int gtm_groups_read_now(const struct gtm_groups *groups, const char *group, bool
                                      .drained = ret->drained,
                                      .unwritable = why_unwritable(groups, ret->unwritable)};
     set_capacity_gate(groups, overridden, ret);
-    read_limits(groups, overridden, &ret->limits);
+    ret->limits = rulings->limits;
     ret->limits_source =
         (struct gtm_limits_source){&ret->limits, groups->opts.store, groups->table};
     gtm_limits_set_gate(&ret->limits_source, &ret->world);
@@ -383,4 +397,25 @@ int gtm_groups_read_now(const struct gtm_groups *groups, const char *group, bool
                                                     &ret->op, &ret->op_revision, NULL))
         ret->world.op = &ret->op;
     return GTM_OK;
+}
+
+int gtm_groups_read_now(const struct gtm_groups *groups, const char *group, bool planned,
+                        const char *overridden, struct gtm_group_now *ret, struct gtm_error *err)
+{
+    struct gtm__rulings rulings = {0};
+    evaluate_rules(groups, planned, overridden, &rulings);
+    return read_group(groups, group, overridden, &rulings, ret, err);
+}
+
+int gtm_groups__read_to_report(const struct gtm_groups *groups, const char *group,
+                               struct gtm_group_now *ret, struct gtm_error *err)
+{
+    struct gtm__rulings *last = groups->rulings;
+    if (!last)
+        return gtm_groups_read_now(groups, group, false, NULL, ret, err);
+    if (last->intent != (uintptr_t)groups->opts.now->intent ||
+        last->orders_head != orders_revision(groups) ||
+        gtm_mono_ms(groups->opts.common) - last->at_ms >= RULINGS_MS)
+        evaluate_rules(groups, false, NULL, last);
+    return read_group(groups, group, NULL, last, ret, err);
 }

@@ -6,6 +6,7 @@
 #include "gtm/base/buf.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/failover/groups/actuals.h"
+#include "gtm/failover/groups/groups_int.h"
 #include "gtm/failover/groups/problems_int.h"
 #include "replication/core/checks/condition.h"
 #include "replication/core/checks/slow.h"
@@ -113,7 +114,7 @@ static void check_slowness(struct check *c)
     struct gtm_group_now now;
     struct repl_request request;
     if (!cause || repl_is_lost(c->view, NULL) ||
-        gtm_groups_read_now(c->groups, c->name, false, NULL, &now, NULL) != GTM_OK)
+        gtm_groups__read_to_report(c->groups, c->name, &now, NULL) != GTM_OK)
         return;
     const struct gtm__targets targets = gtm_groups__slow_targets(c->groups, c->view);
     gtm_groups__gate_targets(&targets, &now.world);
@@ -137,7 +138,7 @@ static bool check_writer(struct check *c)
     struct gtm_group_now now;
     if (initialised && !own->operation[0] && !repl_is_still_lost(c->view, NULL))
         return true;
-    if (gtm_groups_read_now(c->groups, c->name, false, NULL, &now, NULL) != GTM_OK)
+    if (gtm_groups__read_to_report(c->groups, c->name, &now, NULL) != GTM_OK)
         return false;
     if (!initialised)
         check_initialised(c, &now.world);
