@@ -26,6 +26,8 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "suite"))
 
+import breadth  # noqa: E402
+import breadth_world  # noqa: E402
 import capacity  # noqa: E402
 import checks  # noqa: E402
 import cluster  # noqa: E402
@@ -162,6 +164,30 @@ def test_groups_name_parts():
     assert set(program["GROUPS"]["dns"]) == {"peers", "geo", "shares", "flip", "streams"}
     for part in [*program["PARTS"], *program["GROUPS"]]:
         assert f"\n{part} " in program["__doc__"], part
+
+
+@pytest.mark.parametrize("placeholders, template", [("", ""), (" POOL/ENDPOINT[/MONITOR]", "{pool}/{endpoint}"), (" ID|PLAN STEP", "{id} {step}")])
+def test_required_arguments_become_a_template(placeholders, template):
+    assert breadth.template_of(placeholders) == template
+
+
+def test_a_seed_gives_one_configuration_of_the_wanted_size():
+    size = breadth_world.size_of(100)
+    first, again, other = (breadth_world.Configuration(size, seed) for seed in (1, 1, 2))
+    assert first.traffic() == again.traffic() != other.traffic()
+    assert (len(first.pools), sum(map(len, first.pools))) == (size["pools"], size["endpoints"])
+
+
+@pytest.mark.parametrize("kind, tenfold, met", [
+    ("route", (0.5, 0.1, 0.1), [True] * 4), ("route", (1.5, 0.1, 0.1), [True, False, True, True]), ("view", (0.5, 0.2, 0.1), [True] * 3 + [False]),
+    ("command", (0.9, 0.6, 0.6), [True, True, False, False]), ("change", (9, 9, 9), [True] * 4), ("command", "exit 1", [False] + [True] * 3)])
+def test_verdict_on_breadth(kind, tenfold, met, capsys):
+    report, small = common.Report(), breadth.Cost(0.01, 0.01, 0.01)
+    others = {("route", "quick"): small, ("route", "left out"): "a reason"}
+    breadth.tell(report, {**others, (kind, "tried"): small}, {**others, (kind, "tried"): tenfold if tenfold == "exit 1" else breadth.Cost(*tenfold)})
+    said = capsys.readouterr().out
+    assert [bar[0] for bar in report.bars] == met and "- left out: a reason" in said
+    assert (said.index("tried") < said.index("quick")) == (kind != "change" and tenfold != "exit 1")
 
 
 def test_query_files_can_be_read_back():
