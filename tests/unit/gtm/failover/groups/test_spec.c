@@ -22,9 +22,14 @@
 static struct repl_spec spec;
 static struct gtm_error err;
 
+/* The text counts as stored, since a new one with too many members would not load. */
 static int make(const char *text, struct gtm__spec_source source)
 {
-    struct gtm_intent *intent = cluster_parse(text);
+    const struct gtm_intent_reading stored = {.taken = GTM_INTENT_TAKEN};
+    struct gtm_diags diags = {0};
+    struct gtm_intent *intent = gtm_intent_parse_as("c.yaml", text, strlen(text), &stored, &diags);
+    gtm_diags_fini(&diags);
+    assert_non_null(intent);
     source.intent = intent;
     source.group = &intent->groups[0];
     int rc = gtm_groups__make_spec(&source, &spec, &err);

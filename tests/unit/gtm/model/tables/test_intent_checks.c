@@ -73,8 +73,7 @@ static void as_many_as_can_be_made(void **state)
     assert_int_equal(gtm_pool_checks(intent, &intent->pools[0]), ROWS * 2 * MONITORS);
     assert_int_equal(gtm_pool_checks(intent, &intent->pools[BIG]), FEW); /* `later` is not active */
     assert_null(find(&diags, "in all pools"));
-    assert_int_equal(diags.warnings, BIG); /* so many of one pool can be told to no other node */
-    assert_non_null(find(&diags, "longer than the 256 KiB"));
+    assert_int_equal(diags.warnings, 0);
     gtm_intent_unref(intent);
     gtm_diags_fini(&diags);
     gtm_buf_fini(&text);
