@@ -83,8 +83,7 @@ static int inflate_body(const struct health_outcome *o, int format, char *out, u
     }
     inflateEnd(&z);
     *out_len = HEALTH_BODY_MAX - z.avail_out;
-    bool cut = rc == Z_BUF_ERROR && (z.avail_out == 0 || o->body_len == HEALTH_BODY_MAX);
-    return ended || cut ? Z_OK : rc;
+    return ended ? Z_OK : rc; /* also Z_OK within a stream, when the input or the room ends */
 }
 
 /* Replaces the kept body, and the search in it, by the decompressed one. A body that cannot be
