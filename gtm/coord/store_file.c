@@ -387,19 +387,12 @@ static const struct gtm_store_ops file_ops = {
     .close = file_close,
 };
 
-static int add_record(void *ctx, const struct coord__record *record)
-{
-    return coord__table_load(ctx, record);
-}
-
 /* coord__dir_parse_fn: one that is damaged leaves the table empty. */
 static int parse(void *ctx, const char *text, size_t len, struct gtm_error *err)
 {
     struct file_store *file = ctx;
     struct coord__table *table = &file->table;
-    int rc = coord__snapshot_parse(text, len, add_record, table, &table->revision, err);
-    if (rc == GTM_OK)
-        rc = coord__changes_load(&file->changes, &file->dir, text, table, err);
+    int rc = coord__changes_load(&file->changes, file->dir.path, text, len, table, err);
     if (rc == GTM_OK)
         return GTM_OK;
     coord__table_fini(table);
@@ -424,8 +417,11 @@ static int open_folder(struct file_store *file, const char *data_dir, int lock_f
     rc = coord__dir_ready(&file->dir, ret_damage, &file->last_error);
     if (file->dir.left.code == GTM_ECORRUPT) /* it lies there still */
         *ret_damage = file->dir.left;
-    if (file->changes.damage.code && file->begun == GTM_STORE_BEGUN_WHOLE) {
-        *ret_damage = file->changes.damage;
+    struct gtm_error lost = file->changes.damage;
+    if (lost.code && rc == GTM_OK)
+        rc = coord__changes_move_aside(&file->changes, &file->dir, &lost, &file->last_error);
+    if (lost.code && file->begun == GTM_STORE_BEGUN_WHOLE) {
+        *ret_damage = lost;
         file->begun = GTM_STORE_BEGUN_EARLIER;
         file->dir.earlier_ms = (int64_t)file->dir.known.st_mtim.tv_sec * 1000;
     }

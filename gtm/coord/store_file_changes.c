@@ -109,12 +109,12 @@ static int load_record(void *ctx, const struct coord__record *record)
     return first ? GTM_OK : coord__table_load(r->table, record);
 }
 
-int coord__changes_load(struct coord__changes *changes, const struct coord__dir *dir,
-                        const char *snapshot, struct coord__table *table, struct gtm_error *err)
+static int apply_changes(struct coord__changes *changes, const char *data_dir, const char *snapshot,
+                         struct coord__table *table, struct gtm_error *err)
 {
     struct reading r = {.snapshot = snapshot, .table = table};
     struct gtm_error why = {0};
-    char *path = gtm_fs_join(dir->path, COORD__CHANGES_FILE), *text = NULL;
+    char *path = gtm_fs_join(data_dir, COORD__CHANGES_FILE), *text = NULL;
     size_t len = 0;
     int64_t revision = 0;
     int rc = path ? gtm_fs_read(path, GTM_STORE_FILE_BYTES_MAX, &text, &len, &why) : GTM_ENOMEM;
@@ -132,4 +132,27 @@ int coord__changes_load(struct coord__changes *changes, const struct coord__dir 
     gtm_free(text);
     gtm_free(path);
     return rc == GTM_ENOTFOUND || damaged ? GTM_OK : rc;
+}
+
+static int add_record(void *table, const struct coord__record *record)
+{
+    return coord__table_load(table, record);
+}
+
+int coord__changes_load(struct coord__changes *changes, const char *data_dir, const char *snapshot,
+                        size_t len, struct coord__table *table, struct gtm_error *err)
+{
+    int rc = coord__snapshot_parse(snapshot, len, add_record, table, &table->revision, err);
+    return rc ? rc : apply_changes(changes, data_dir, snapshot, table, err);
+}
+
+int coord__changes_move_aside(const struct coord__changes *changes, const struct coord__dir *dir,
+                              struct gtm_error *ret_damage, struct gtm_error *err)
+{
+    char *path = gtm_fs_join(dir->path, COORD__CHANGES_FILE);
+    int rc = path ? coord__dir_move_aside(path, &changes->damage, "going on without these changes",
+                                          ret_damage, err)
+                  : gtm_error_nomem(err);
+    gtm_free(path);
+    return rc;
 }

@@ -30,10 +30,14 @@ void coord__changes_fini(struct coord__changes *changes);
 int coord__changes_write(struct coord__changes *changes, struct coord__dir *dir,
                          const struct coord__table *table, bool whole,
                          struct gtm_error *err) GTM_MUST_CHECK;
-/* `table` has just been read from this text of a snapshot: applies the changes that belong to it.
- * Damage is noted in `changes`, and is no error. Errors of gtm_fs_read and of the table. */
-int coord__changes_load(struct coord__changes *changes, const struct coord__dir *dir,
-                        const char *snapshot, struct coord__table *table,
+/* Fills an empty table from this text of a snapshot, and from the changes that belong to it. Damage
+ * to those is noted in `changes`, and is no error. It writes nothing, and needs no lock. Errors of
+ * coord__snapshot_parse, of gtm_fs_read and of the table. */
+int coord__changes_load(struct coord__changes *changes, const char *data_dir, const char *snapshot,
+                        size_t len, struct coord__table *table,
                         struct gtm_error *err) GTM_MUST_CHECK;
+/* Keeps a damaged file under another name, as coord__dir_move_aside does. */
+int coord__changes_move_aside(const struct coord__changes *changes, const struct coord__dir *dir,
+                              struct gtm_error *ret_damage, struct gtm_error *err) GTM_MUST_CHECK;
 
 #endif

@@ -123,18 +123,10 @@ static bool same_file(const struct stat *a, const struct stat *b)
            a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
-static int move_aside(const struct coord__dir *dir, struct gtm_error *ret_damage,
-                      struct gtm_error *err)
+int coord__dir_move_aside(const char *path, const struct gtm_error *why, const char *instead,
+                          struct gtm_error *ret_damage, struct gtm_error *err)
 {
-    const char *path = dir->snapshot;
-    const struct gtm_error *why = &dir->left;
-    char when[GTM_TIME_TEXT_BYTES],
-        instead[GTM_TIME_TEXT_BYTES + 48] = "starting with an empty store";
-    if (dir->earlier && dir->same)
-        snprintf(instead, sizeof(instead), "going on with its copy");
-    else if (dir->earlier)
-        snprintf(instead, sizeof(instead), "going on with what was saved at %s",
-                 gtm_time_format(dir->earlier_ms, when));
+    char when[GTM_TIME_TEXT_BYTES];
     gtm_time_format(gtm_wall_ms(gtm_clock_system()), when);
     when[strcspn(when, ".")] = '\0';
     for (int i = 0; i < ASIDE_TRIES; i++) {
@@ -156,6 +148,19 @@ static int move_aside(const struct coord__dir *dir, struct gtm_error *ret_damage
             return rc;
     }
     return gtm_error_at(err, GTM_EEXIST, path, 0, 0, "damaged, and every name aside is taken");
+}
+
+static int move_aside(const struct coord__dir *dir, struct gtm_error *ret_damage,
+                      struct gtm_error *err)
+{
+    char when[GTM_TIME_TEXT_BYTES],
+        instead[GTM_TIME_TEXT_BYTES + 48] = "starting with an empty store";
+    if (dir->earlier && dir->same)
+        snprintf(instead, sizeof(instead), "going on with its copy");
+    else if (dir->earlier)
+        snprintf(instead, sizeof(instead), "going on with what was saved at %s",
+                 gtm_time_format(dir->earlier_ms, when));
+    return coord__dir_move_aside(dir->snapshot, &dir->left, instead, ret_damage, err);
 }
 
 static int64_t written_ms(const char *path)

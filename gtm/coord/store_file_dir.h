@@ -61,6 +61,10 @@ int coord__dir_load(struct coord__dir *dir, size_t max_bytes, coord__dir_parse_f
  * aside to "<name>.damaged-<time>". */
 int coord__dir_ready(struct coord__dir *dir, struct gtm_error *ret_damage,
                      struct gtm_error *err) GTM_MUST_CHECK;
+/* Renames a damaged file in that way. ret_damage says `why`, the new name, and what happens
+ * `instead`. */
+int coord__dir_move_aside(const char *path, const struct gtm_error *why, const char *instead,
+                          struct gtm_error *ret_damage, struct gtm_error *err) GTM_MUST_CHECK;
 /* Replaces the snapshot, if it is ready. */
 int coord__dir_write(struct coord__dir *dir, const char *text, size_t len,
                      struct gtm_error *err) GTM_MUST_CHECK;

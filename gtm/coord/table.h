@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The standalone store's table: key → current state, plus the states staged by the batch in flight.
- * Reads see the current ones only. Pure memory; no disk, no callbacks. Only store_file.c includes
- * it.
+ * Reads see the current ones only. Pure memory; no disk, no callbacks. Internal to
+ * gtm/coord.
  *
  * One batch: begin, stage…, (print, possibly on another thread while nothing else changes the
  * table), settle, changed…, sweep.

@@ -2,6 +2,7 @@
  *
  * The standalone store when the disk, the memory, the file or the process fails.
  */
+#include "gtm/coord/peek.h"
 #include "tests/unit/gtm/coord/store_fixture.h"
 
 static void every_disk_step_may_fail(void **state)
@@ -246,6 +247,10 @@ static void a_large_store_saves_only_its_changes(void **state)
     must_put("k/back", "2");
     int64_t revision = must_put("k/new", "3");
     assert_int_equal(gtm_fs_read(changes, 1000, &stale, &stale_len, NULL), 0);
+    struct gtm_buf peeked = {0};
+    assert_int_equal(gtm_store_peek(dir, false, "k/", add_key, &peeked, NULL), 0);
+    assert_string_equal(peeked.data, "k/back=2;k/new=3;");
+    gtm_buf_fini(&peeked);
     crash();
     assert_int_equal(open_store(), 0);
     assert_int_equal(damage.code, 0);
@@ -278,6 +283,8 @@ static void a_large_store_saves_only_its_changes(void **state)
     assert_int_equal(damage.code, GTM_ECORRUPT);
     assert_int_equal(status.begun, GTM_STORE_BEGUN_EARLIER);
     assert_value("large/0", large, 3);
+    must_put("k/new", "8");
+    assert_int_equal(files_matching(".changes.damaged-", NULL), 1);
     gtm_free(stale);
 }
 
