@@ -99,6 +99,22 @@ static void check_target(struct dns__parse *parse, const struct dns__token *toke
         warn(parse, token, "the target has a colon: write a host name, without a scheme or a port");
 }
 
+/* The two names of an SOA record need not exist, so the check of targets leaves them out. */
+static void check_soa(struct dns__parse *parse, const struct dns__token *names)
+{
+    uint8_t name[DNS_NAME_MAX];
+    char text[DNS_NAME_TEXT_MAX];
+    size_t len = 0;
+    for (const struct dns__token *token = names; token < names + 2; token++)
+        if (token > names && token->len > 1 && has_plain(token, 0, '@'))
+            warn(parse, token, "the mailbox of an SOA record has a dot in place of the @");
+        else if (token->len > 1 &&
+                 !dns_name_parse(token->text, token->len, parse->origin, name, &len, NULL) &&
+                 repeats_zone(parse, token, name))
+            warn(parse, token, "the SOA record names %s: is a final dot missing?",
+                 dns_name_text(name, text));
+}
+
 /* --- texts --- */
 
 static bool starts_spf_term(const struct dns__token *token)
@@ -151,8 +167,8 @@ void dns__slips_record(struct dns__parse *parse, const struct dns__token *owner,
     if (type == DNS_TYPE_CNAME || type == DNS_TYPE_NS || type == DNS_TYPE_MX ||
         type == DNS_TYPE_SRV)
         check_target(parse, &rdata[count - 1]);
-    if (type == DNS_TYPE_SOA && count > 1 && rdata[1].len > 1 && has_plain(&rdata[1], 0, '@'))
-        warn(parse, &rdata[1], "the mailbox of an SOA record has a dot in place of the @");
+    if (type == DNS_TYPE_SOA && count > 1)
+        check_soa(parse, rdata);
     why = NULL;
     for (size_t i = 0; (type == DNS_TYPE_TXT || type == TYPE_SPF) && i < count && !why; i++)
         if ((why = text_slip(parse, rdata, count, i)) != NULL)

@@ -167,6 +167,8 @@ static void slips_get_a_warning(void **state)
         {"$ORIGIN eu.example.com", 9, "eu.example.com.example.com."},
         {"$ORIGIN us.example.com.\n$ORIGIN eu.example.com", 9, "final dot"},
         {"@ 60 SOA ns1 me@example.com. 1 1 1 1 1", 14, "mailbox"},
+        {"@ 60 SOA ns1.example.com me 1 1 1 1 1", 10, "ns1.example.com.example.com."},
+        {"@ 60 SOA ns1 me.example.com 1 1 1 1 1", 14, "me.example.com.example.com."},
         {"@ 60 MX 1 192.0.2.1.", 11, "an address"},
         {"a 60 CNAME https://example.net.", 12, "colon"},
         {"@ 60 TXT v=spf1 mx include:spf.example.net -all", 17, "without blanks"},
