@@ -59,7 +59,7 @@ static bool send_statement(struct health_mysql_exchange *x, struct health_sessio
                  " /*!50708 , max_execution_time = %u */",
                  (limit_ms + 999) / 1000, limit_ms / 1000, limit_ms % 1000, limit_ms);
     x->prepared |= x->statement == QUERY;
-    x->packets = x->lag_column = 0;
+    x->packets = x->lag_column = x->state_column = 0;
     x->columns = x->rows = 0;
     health_mysql_command(&x->mysql, HEALTH_MYSQL_COM_QUERY, texts[x->statement]);
     return true;
@@ -121,8 +121,9 @@ static void read_lag(const struct health_mysql_exchange *x, struct health_facts 
         snprintf(digits, sizeof(digits), "%.*s", (int)seconds.len, seconds.data);
     uint64_t lag_s = strtoull(digits, NULL, 10);
     int64_t lag_ms = (int64_t)(lag_s < LAG_MAX_S ? lag_s : LAG_MAX_S) * 1000;
+    facts->streams =
+        seconds.data && (x->rows == 0 || facts->role == GTM_MONITOR_PRIMARY || facts->streams);
     facts->role = GTM_MONITOR_STANDBY;
-    facts->streams = seconds.data && (x->rows == 0 || facts->streams);
     facts->stated_lag_ms = lag_ms > facts->stated_lag_ms ? lag_ms : facts->stated_lag_ms;
 }
 
@@ -138,6 +139,9 @@ static bool read_row(const struct health_mysql_exchange *x, struct health_sessio
         s->facts.role = writable ? GTM_MONITOR_PRIMARY : GTM_MONITOR_STANDBY;
         s->facts.states_lag = true;
     } else if (x->statement == LAG) {
+        /* Of two servers that follow each other, the writer must outlive the other. */
+        if (s->facts.role == GTM_MONITOR_PRIMARY && field_is(row, x->state_column, "Connecting"))
+            return true;
         read_lag(x, &s->facts, x->lag_column ? value : (struct health_mysql_packet){0});
     } else if (x->statement == QUERY && x->rows == 0 && value.data) {
         health_facts_value(&s->facts, s->spec->database, (const char *)value.data, value.len);
@@ -187,6 +191,10 @@ static bool read_packet(struct health_mysql_exchange *x, struct health_session *
         (field_is(p, NAME_FIELD, "Seconds_Behind_Source") ||
          field_is(p, NAME_FIELD, "Seconds_Behind_Master")))
         x->lag_column = index - 1;
+    if (x->statement == LAG && index <= x->columns &&
+        (field_is(p, NAME_FIELD, "Replica_IO_Running") ||
+         field_is(p, NAME_FIELD, "Slave_IO_Running")))
+        x->state_column = index - 1;
     if (index - 1 <= x->columns)
         return true;
     if (p.data[0] == HEALTH_MYSQL_EOF && p.len < 9)

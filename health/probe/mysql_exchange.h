@@ -21,7 +21,7 @@ struct health_mysql_exchange {
     bool prepared;   /* for the query */
     unsigned statement;
     /* How far its result has been read. */
-    unsigned packets, lag_column;
+    unsigned packets, lag_column, state_column;
     uint64_t columns, rows;
 };
 

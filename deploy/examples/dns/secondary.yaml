@@ -25,7 +25,7 @@ policies:
   - {name: nearest-www, pool: www, steer: nearest}
 zones:
   - name: example.com
-    primaries:                        # instead of `file`; gtm uses the first that answers
+    primaries:                        # instead of `file`; gtm takes the newest zone that one has
       - {address: 192.0.2.53, key: transfer.example}
       - {address: "2001:db8:1::53", key: transfer.example}
     names:

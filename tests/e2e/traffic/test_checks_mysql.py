@@ -225,6 +225,16 @@ def test_roles_and_lag(server, flavour, hosts, pki):
             assert replica.value(ERRORS) == 0
             replica.kill()
             expect_each(node, "writer", "ok", "refused")
+            source = f"MASTER TO MASTER_HOST = '{replica.address}', MASTER_PORT = {PORT}, MASTER_USER = 'copier'"
+            server.sql("CHANGE " + (source if server.mariadb else "REPLICATION " + source.replace("MASTER", "SOURCE")))
+            try:
+                server.sql("START REPLICA")
+                wait_for(lambda: server.replica()["Slave_IO_Running"] == "Connecting", "the writer cannot reach its source")
+                wait_checks(node, "lag", 2)
+                expect_each(node, "lag", "ok primary", "refused")
+            finally:
+                server.sql("STOP REPLICA")
+                server.sql("RESET REPLICA ALL")
 
 
 @long
