@@ -235,12 +235,16 @@ def test_remote_apply_keeps_it_from_voting(group):
 @long
 def test_it_confirms_nothing_for_a_primary_that_runs_on_from_a_snapshot(group):
     old, standby = group.primary(), group.standby()
-    with group.writer() as writer:
-        old.agent.stop()
-        with snapshot(old):
-            writer.wait()
-        old.start().sql(FILLER)
-        acknowledges_nothing(group, old, writer, standby)
+    group.order("automation", "pause", "--yes")  # or a slow restore would count as the primary's loss
+    try:
+        with group.writer() as writer:
+            old.agent.stop()
+            with snapshot(old):
+                writer.wait()
+            old.start().sql(FILLER)
+            acknowledges_nothing(group, old, writer, standby)
+    finally:
+        group.order("automation", "resume", "--yes")
     old.agent.start()
     assert group.primary(but=old) is standby
     check_writers(standby, writer)
