@@ -190,7 +190,9 @@ def open_view(address):
         page.cdp("Performance.enable", timeDomain="threadTicks")
         before = gtmd_cpu_s(world)
         page.driver.get(world.link + fill(address, world.names))
-        wall_s = common.wait_for(lambda: page.run("return window.completeMs"), f"{address} is complete", TIMEOUT_S, 0.1) / 1000
+        wall_s = TIMEOUT_S  # what runs into the timeout counts with that time
+        with contextlib.suppress(common.Unable):
+            wall_s = common.wait_for(lambda: page.run("return window.completeMs"), f"{address} is complete", TIMEOUT_S, 0.1) / 1000
         metrics = {one["name"]: one["value"] for one in page.cdp("Performance.getMetrics")["metrics"]}
         cost = Cost(wall_s, gtmd_cpu_s(world) - before, metrics["TaskDuration"])
         failed = re.search(r"could not be drawn", page.text())
@@ -241,7 +243,7 @@ def measure_all(world, entries, rounds):
         for kind, name, measure in entries:
             try:
                 found[kind, name] = best_of(world, measure, rounds)
-            except NotMeasured as e:
+            except (NotMeasured, TimeoutError) as e:
                 found[kind, name] = str(e)
             if isinstance(found[kind, name], Cost) and found[kind, name].cpu > BAR_S:
                 common.say(f"  {name}: {found[kind, name].gtmd:.1f} s of CPU time in gtmd, and {found[kind, name].client:.1f} s in the client")
