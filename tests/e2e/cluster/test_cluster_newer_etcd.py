@@ -25,9 +25,11 @@ class Etcd37(Gateway):
 
 
 def test_a_node_leads_and_a_restore_keeps_its_keys():
-    def leased():
-        kvs = json.loads(etcd.ctl("get", "/gtm/v1/node/", "--prefix", "-w", "json")).get("kvs", ())
-        return {kv["key"]: kv["create_revision"] for kv in kvs if kv.get("lease")}
+    def get(*args):
+        return json.loads(etcd.ctl("get", *args, "-w", "json")).get("kvs", ())
+
+    def leased(*args):
+        return {kv["key"]: kv["create_revision"] for kv in get("/gtm/v1/node/", "--prefix", *args) if kv.get("lease")}
 
     etcd = Etcd(1)
     with Etcd37(etcd.members[0].address) as relay:
@@ -39,7 +41,8 @@ def test_a_node_leads_and_a_restore_keeps_its_keys():
             path, before = world.files / "store.snapshot", leased()
             expect(node, "snapshot", "save", str(path))
             expect(node, "snapshot", "restore", str(path), "--yes", "--reason", "a try")
-            assert before and leased() == before
+            ended = get("/gtm/v1/store/id")[0]["mod_revision"]  # after that, the node takes a new lease by itself
+            assert before and ended > max(before.values()) and leased(f"--rev={ended}") == before
 
 
 @long
