@@ -76,7 +76,7 @@ static bool check_upload(const char *path, const char *input, size_t len, struct
     if (rc == GTM_OK || (input == NULL && is_standalone(path)))
         return true;
     gtm_diags_add(diags, GTM_SEV_ERROR, err.file[0] ? err.file : path, err.line, err.col,
-                  "%s (gtmctl apply refuses this; if the file is for a standalone node, add "
+                  "%s (a cluster refuses this; if the file is for a standalone node, add "
                   "--standalone)",
                   err.text);
     return false;
