@@ -50,7 +50,7 @@ def test_a_wrong_catalogue_is_refused_but_not_what_the_release_took(files):
     assert "will have no instance mix" in ctl("validate", "-f", files / "cluster.yaml")
     (files / "prices.csv").unlink()
     assert "will have no instance mix" in ctl("validate", "--standalone", "-f", files / "cluster.yaml")
-    assert "apply refuses this" in ctl("validate", "-f", files / "cluster.yaml", code=1)
+    assert "a cluster refuses this" in ctl("validate", "-f", files / "cluster.yaml", code=1)
 
 
 def test_a_mix_from_files_and_its_ways_out(files):
