@@ -70,6 +70,13 @@ int health_connected(int fd)
     return os_error == 0 && connected_to_itself(fd) ? ECONNREFUSED : os_error;
 }
 
+bool health_connect_is_made(int fd)
+{
+    struct sockaddr_storage there;
+    return getpeername(fd, (struct sockaddr *)&there, &(socklen_t){sizeof(there)}) == 0 &&
+           health_connected(fd) == 0;
+}
+
 void health_connect_keep_alive(int fd)
 {
     int one = 1, seconds = KEEPALIVE_S, limit_ms = 3 * KEEPALIVE_S * 1000;

@@ -26,6 +26,8 @@ void health_connect_acknowledge(int fd);
  * the kernel makes now and then when nobody listens on a port of the ephemeral range, is
  * ECONNREFUSED. */
 int health_connected(int fd) GTM_MUST_CHECK;
+/* The same at any time: false also while it is still connecting. */
+bool health_connect_is_made(int fd);
 
 /* Makes a connection that only waits fail soon when the other host has gone or forgotten it. */
 void health_connect_keep_alive(int fd);

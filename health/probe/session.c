@@ -466,9 +466,14 @@ static void abandon(struct slot *slot)
     all->silent_since_ms = all->silent_since_ms ? all->silent_since_ms : now;
     slot->probe = NULL;
     slot->ends_ms = now + SESSION_MS;
-    if (all->spec->kind == GTM_MONITOR_MYSQL && !slot->session->logged_in)
+    if (all->spec->kind == GTM_MONITOR_MYSQL && !slot->session->logged_in) {
         slot->ends_ms =
             now + (int64_t)health_connect_patience_ms((uint64_t)(now - all->silent_since_ms));
+        /* A probe that has waited for its slot may end just after the kernel has connected. */
+        if (slot->session->phase == HEALTH_PHASE_CONNECT &&
+            health_connect_is_made(slot->session->fd))
+            slot->session->phase = HEALTH_PHASE_ANSWER;
+    }
     if (slot->session->phase == HEALTH_PHASE_CONNECT ||
         !watch(slot, event_get_events(&slot->event))) {
         release(slot);
