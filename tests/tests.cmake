@@ -199,7 +199,7 @@ gtm_simulator(groups gtm_sim_groups groups/schedules 1500 30000 gtm_sim_loop gtm
               WRAP gtm_clock_system gtm_boot_ns gtm_rand_seed_os gtm_loop_new gtm_loop_stop gtm_loop_free
               gtm_thread_start pthread_join gtm_fs_read gtm_fs_write_atomic gtm_fs_mkdirs gtm_store_file_lock agent__host_id
               gtm_membership_new gtm_membership_follows gtm_membership_free
-              gtm_guard_hold gtm_store_etcd_client etcdc_free gtm_store_etcd_open gtm_store_etcd_amend gtm_store_commit
+              gtm_guard_hold gtm_store_etcd_client etcdc_free gtm_store_etcd_open gtm_store_etcd_amend gtm_store_etcd_linked_ms gtm_store_commit
               gtm_audit_commit gtm_journal_get repl_table_new repl_table_free repl_table_get repl_table_get_trial
               repl_own_print repl_sync_print repl_report_print gtm_operation_print repl_evidence_due
               repl_decide repl_member_next repl_pooler_next)

@@ -228,6 +228,11 @@ int __wrap_gtm_audit_commit(struct gtm_store *store, const struct gtm_audit_entr
     return __wrap_gtm_store_commit(store, steps, count, done, arg);
 }
 
+uint64_t __wrap_gtm_store_etcd_linked_ms(const struct gtm_store *store)
+{
+    return sim.copies[client_of(store)->host].view.linked_ms;
+}
+
 /* Either value may be the one that is written. */
 bool __wrap_gtm_store_etcd_amend(struct gtm_store *store, const char *key, const char *value)
 {
