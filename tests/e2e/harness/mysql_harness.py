@@ -333,5 +333,8 @@ def unlogged(host, *statements):
 
 
 def wait_beats(host, count):
-    first = host.value("SELECT beat FROM gtm.heartbeat")
-    wait_for(lambda: (host.value("SELECT beat FROM gtm.heartbeat") or 0) >= first + count, "the primary's agent goes on", WHOLE_S, every_s=0.2)
+    """An agent that has revoked a privilege ends every session that is logging in, so any one query may fail."""
+    def beat():
+        return host.value("SELECT beat + 1 FROM gtm.heartbeat") or 0
+    first = wait_for(beat, "the server answers")
+    wait_for(lambda: beat() >= first + count, "the primary's agent goes on", WHOLE_S, every_s=0.2)

@@ -2,6 +2,7 @@
 """What MariaDB and MySQL do not replicate by themselves: changes outside the binary log, the states of events, and read_only."""
 import concurrent.futures
 import contextlib
+import re
 import signal
 import threading
 import uuid
@@ -199,14 +200,17 @@ def test_no_account_writes_on_a_standby_or_a_former_primary(group):
 @pytest.mark.parametrize("move", ["switchover", pytest.param("failover", marks=long)])
 def test_a_promotion_gives_back_no_privilege_that_the_owner_has_revoked(group, move):
     def holders(host):
-        return {row[0].split("'")[1] for row in host.sql("SELECT GRANTEE FROM information_schema.USER_PRIVILEGES WHERE "
-                                                         "PRIVILEGE_TYPE = 'READ_ONLY ADMIN' AND GRANTEE LIKE '_job%%'")}
+        """Asks again when the agent has ended the session, as it does after each revocation."""
+        query = ("SELECT CONCAT('holders: ', IFNULL(GROUP_CONCAT(GRANTEE), '')) FROM information_schema.USER_PRIVILEGES "
+                 "WHERE PRIVILEGE_TYPE = 'READ_ONLY ADMIN'")
+        return set(re.findall(r"job_\w+", wait_for(lambda: host.value(query), "the server answers")))
     group.only_on("mariadb", "MySQL has super_read_only")
     old, target = group.primary(), group.standbys()[0]
     old.sql("CREATE USER job_local, job_kept, job_changed, job_revoked, job_late")
     old.sql("GRANT SELECT, READ_ONLY ADMIN ON *.* TO job_kept, job_changed, job_revoked, job_late")
     wait_beats(target, 2)
     wait_for(lambda: not holders(target), "the standby has revoked it")
+    wait_beats(target, 2)  # it ends the sessions next, also one that is logging in
     target.force("SET sql_log_bin = 0; GRANT READ_ONLY ADMIN ON *.* TO job_local")
     wait_for(lambda: not holders(target), "also where only the standby had it")
     old.sql("ALTER USER job_changed IDENTIFIED BY 'changed'")
