@@ -341,13 +341,13 @@ def test_a_group_of_an_older_agent_streams_on_and_is_tightened_when_it_can_be(gr
              "both weaknesses are named", every_s=0.2)
     wait_for(lambda: all(h.sql("SELECT current_setting('wal_sender_timeout'), current_setting('wal_receiver_timeout')") == [("5min", "3min")]
                          for h in group.hosts), "the owner's time-outs are back", every_s=0.2)
-    wait_for(lambda: not any("sslcert" in h.value("SHOW primary_conninfo") for h in group.standbys()), "they stream without", every_s=0.2)
+    wait_for(lambda: not any("client.crt" in h.value("SHOW primary_conninfo") for h in group.standbys()), "they stream without", every_s=0.2)
     assert group.wait_whole() is primary and role_gets_in(primary, "sslmode=require")
     options = f"sslmode=verify-full sslrootcert={shared_folder()}/ca.crt sslcert=client.crt sslkey=client.key keepalives_idle=17"
     for host in group.hosts:
         host.rules()
         host.keys(replication_options=options)
     wait_for(lambda: not role_gets_in(primary, "sslmode=require") and not findings(group, "weak_stream") and
-             all("sslcert" in h.value("SHOW primary_conninfo") for h in group.standbys()), "the rules are tightened", every_s=0.2)
+             all("client.crt" in h.value("SHOW primary_conninfo") for h in group.standbys()), "the rules are tightened", every_s=0.2)
     check_protection(group)
     assert [h.pid() for h in group.hosts] == pids
