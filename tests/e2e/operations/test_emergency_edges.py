@@ -143,6 +143,8 @@ def test_a_revoked_node_neither_gives_nor_takes():
         us, eu, ap = world.nodes
         world.certs.make("revoke", ap.name)
         settle((us, eu), lambda n: any("revoked" in (p["error"] or "") for p in n.get("/peers").items), deadline_s=30)
+        # A node's client may read the new list a moment before its listener does.
+        wait_for(lambda: sum(bool(p["error"]) for p in ap.get("/peers").items) == 2, "both refuse the revoked node")
         etcd_dies(world)
         assert states(give(ap, "drain", EU, code=9)) == {US: "unreached", EU: "unreached", AP: "in_force"}
         assert states(give(us, "drain", US, code=9)) == {US: "in_force", EU: "in_force", AP: "unreached"}

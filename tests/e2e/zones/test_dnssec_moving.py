@@ -98,7 +98,8 @@ class Operator:
 
     def roll(self):
         old = keys_at(self.node.place[0])
-        world.ctl(self.node, "zone", "roll", ZONE, "ksk")
+        # For a moment after a jump of its clock, a node takes etcd for silent.
+        wait_for(lambda: self.node.ctl("zone", "roll", ZONE, "ksk").code == 0, "the roll begins")
         wait_for(lambda: world.keys_of(self.node)["wait"] == "away", "the node that is away holds it back")
         self.c.start_region(REGIONS[0])
         ds = self.ds()
