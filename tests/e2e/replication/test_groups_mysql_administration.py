@@ -373,7 +373,7 @@ def test_a_flush_during_a_backup_of_a_standby_holds_up_no_failover(group):
         backup.cursor().execute("BACKUP STAGE BLOCK_DDL")
         old.kill_host()
         host.sql("FLUSH SLOW LOGS")
-        host.sql("ANALYZE TABLE app.orders")
+        host.force("ANALYZE TABLE app.orders")
         wait_trouble(group, host, "BACKUP STAGE START")
         move(group, "failover")
         write(group.primary(but=old))
