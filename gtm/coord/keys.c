@@ -95,3 +95,14 @@ bool gtm_key_is_kept(const char *key)
     const struct gtm_key_kind *kind = gtm_key_kind_of(key);
     return kind ? kind->fate == GTM_KEY_KEPT : strcmp(key, GTM_STORE_MIRROR_FROM) >= 0;
 }
+
+bool gtm_key_can_wait(const char *key)
+{
+    static const char *const prefixes[] = {"ahead/",          "capacity/allocation/",
+                                           "capacity/check/", "capacity/mix/",
+                                           "fleet/",          "transfer/"};
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+        if (strncmp(key, prefixes[i], strlen(prefixes[i])) == 0)
+            return true;
+    return false;
+}

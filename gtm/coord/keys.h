@@ -33,5 +33,7 @@ extern const size_t gtm_key_kinds_count;
 const struct gtm_key_kind *gtm_key_kind_of(const char *key);
 /* One of a newer version is: the node that has sent it knows better. */
 bool gtm_key_is_kept(const char *key);
+/* Whether the key is a report or a plan that is written in bulk, and that no failover waits for. */
+bool gtm_key_can_wait(const char *key);
 
 #endif

@@ -30,7 +30,8 @@
 #define GTM_STORE_KEY_MAX         512u         /* bytes */
 #define GTM_STORE_VALUE_MAX       (256u << 10) /* bytes */
 #define GTM_STORE_CHANGES_MAX     124u         /* in one commit; etcd itself takes 128 steps */
-#define GTM_STORE_PENDING_MAX     1024u        /* commits that wait; fetches that wait */
+#define GTM_STORE_COMMITS_MAX     8192u        /* that wait: several for each database cluster */
+#define GTM_STORE_PENDING_MAX     1024u        /* fetches that wait; audited commits that wait */
 #define GTM_STORE_FETCH_MAX       1000u        /* entries */
 #define GTM_STORE_FETCH_BYTES_MAX (8u << 20)   /* keys and values together */
 

@@ -293,7 +293,7 @@ static struct etcd__store *make_store(const struct gtm_store_etcd_opts *opts, in
                                   .staged_epoch = -1,
                                   .base.aliens = gtm_map_new(),
                                   .busy = gtm_map_new()};
-    store->queue_last = &store->queue;
+    store->queue_last = store->queue_urgent_end = &store->queue;
     store->since_ms = gtm_wall_ms(store->clock);
     store->started_ms = gtm_mono_ms(store->clock);
     store->save_timer = gtm_timer_new(opts->loop, on_save, store);

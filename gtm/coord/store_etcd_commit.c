@@ -6,12 +6,17 @@
  * writes waits for that one, and all after it wait with it. Where nothing can have happened they
  * are sent again until COMMIT_MS have passed. A commit is done when this node's copy shows it, or
  * after SEE_MS. These times grow with the time that etcd takes to answer.
+ *
+ * A thousand scaling targets may all report at once, and a failover must not wait for that. So a
+ * commit that writes only keys that can wait (keys.h) is overtaken by those that name no such key,
+ * and gets neither the last slots nor the second half of the queue.
  */
 #include "gtm/coord/store_etcd_txn.h"
 
 #include "gtm/base/assert.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/keys.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,6 +29,7 @@
 #define SEE_MS           1000
 #define TICK_MS          50
 #define SLOT_TRIES       3
+#define SLOTS_RESERVED   8 /* for commits that cannot wait */
 #define QUEUED_BYTES_MAX (64u << 20)
 #define WRITER           0x10000u /* in store->busy: writers above, readers below */
 
@@ -265,7 +271,7 @@ static void send(struct etcd__txn *txn)
 
 static bool take_slot(struct etcd__txn *txn)
 {
-    for (unsigned i = 0; i < COORD__SLOTS; i++) {
+    for (unsigned i = 0; i < COORD__SLOTS - (txn->can_wait ? SLOTS_RESERVED : 0); i++) {
         if (txn->store->slots[i].taken)
             continue;
         txn->store->slots[i].taken = true;
@@ -275,19 +281,59 @@ static bool take_slot(struct etcd__txn *txn)
     return false;
 }
 
+static bool can_wait(const struct gtm_store_change *changes, size_t count)
+{
+    bool any = false;
+    for (size_t i = 0; i < count; i++) {
+        if (writes(&changes[i]) && !gtm_key_can_wait(changes[i].key))
+            return false;
+        any |= writes(&changes[i]);
+    }
+    return any;
+}
+
+static bool may_overtake(const struct coord__commit *c)
+{
+    for (size_t i = 0; i < c->count; i++)
+        if (gtm_key_can_wait(c->changes[i].key))
+            return false;
+    return true;
+}
+
+static void enqueue(struct etcd__store *store, struct etcd__txn *txn)
+{
+    struct etcd__txn **at = may_overtake(txn->commit) ? store->queue_urgent_end : store->queue_last;
+    txn->next = *at;
+    *at = txn;
+    if (!txn->next)
+        store->queue_last = &txn->next;
+    if (!txn->can_wait)
+        store->queue_urgent_end = &txn->next;
+    store->queued++;
+    store->queued_bytes += txn->commit->bytes;
+}
+
+static struct etcd__txn *dequeue(struct etcd__store *store)
+{
+    struct etcd__txn *txn = store->queue;
+    store->queue = txn->next;
+    if (!store->queue)
+        store->queue_last = &store->queue;
+    if (store->queue_urgent_end == &txn->next)
+        store->queue_urgent_end = &store->queue;
+    store->queued--;
+    store->queued_bytes -= txn->commit->bytes;
+    gtm_invariant((store->queued == 0) == (store->queue == NULL), "commits that wait are counted");
+    return txn;
+}
+
 static void start_some(struct etcd__store *store)
 {
     while (store->queue && etcd__may_write(store)) {
         struct etcd__txn *txn = store->queue;
         if (blocked(store, txn->commit) || !take_slot(txn))
             return;
-        store->queue = txn->next;
-        if (!store->queue)
-            store->queue_last = &store->queue;
-        store->queued--;
-        store->queued_bytes -= txn->commit->bytes;
-        gtm_invariant((store->queued == 0) == (store->queue == NULL),
-                      "commits that wait are counted");
+        dequeue(store);
         txn->next = store->flight;
         store->flight = txn;
         mark(txn, true);
@@ -323,12 +369,7 @@ static struct etcd__txn *take_late(struct etcd__store *store, uint64_t now)
     bool refused = store->link == GTM_STORE_REFUSED;
     if (!txn || (!refused && now < txn->late_ms))
         return NULL;
-    store->queue = txn->next;
-    if (!store->queue)
-        store->queue_last = &store->queue;
-    store->queued--;
-    store->queued_bytes -= txn->commit->bytes;
-    too_late(txn);
+    too_late(dequeue(store));
     return txn;
 }
 
@@ -414,13 +455,14 @@ int etcd__commit(struct gtm_store *base, const struct gtm_store_change *changes,
     struct etcd__store *store = etcd__of(base);
     if (store->closing)
         return GTM_ESTATE;
-    if (store->queued >= GTM_STORE_PENDING_MAX)
+    bool waits = can_wait(changes, count);
+    if (store->queued >= GTM_STORE_COMMITS_MAX / (waits ? 2 : 1))
         return GTM_ELIMIT;
     struct etcd__txn *txn = gtm_calloc(1, sizeof(*txn) + (count + 1) * sizeof(txn->see[0]));
     if (!store->commit_timer)
         store->commit_timer = gtm_timer_new(store->loop, on_tick, store);
     struct coord__commit *c = copy_commit(store, changes, count, done, arg);
-    bool full = c && store->queued_bytes + c->bytes > QUEUED_BYTES_MAX;
+    bool full = c && store->queued_bytes + c->bytes > QUEUED_BYTES_MAX / (waits ? 2 : 1);
     if (!txn || !store->commit_timer || !c || full) {
         coord__commit_free(c);
         gtm_free(txn);
@@ -432,10 +474,8 @@ int etcd__commit(struct gtm_store *base, const struct gtm_store_change *changes,
     txn->id = ++store->last_id;
     txn->late_ms = from_now_ms(store, COMMIT_MS);
     txn->give_up_ms = from_now_ms(store, GIVE_UP_MS);
-    *store->queue_last = txn;
-    store->queue_last = &txn->next;
-    store->queued++;
-    store->queued_bytes += c->bytes;
+    txn->can_wait = waits;
+    enqueue(store, txn);
     gtm_timer_soon(store->commit_timer, 0);
     return GTM_OK;
 }
@@ -476,10 +516,9 @@ void etcd__commits_stop(struct etcd__store *store)
                               : "the store is closed: the change may have happened");
         finish(txn);
     }
-    for (struct etcd__txn *txn; (txn = store->queue) != NULL;) {
-        store->queue = txn->next;
+    while (store->queue) {
+        struct etcd__txn *txn = dequeue(store);
         gtm_error_set(&txn->commit->err, GTM_ESTATE, "the store is closed; nothing was changed");
         finish(txn);
     }
-    store->queue_last = &store->queue;
 }

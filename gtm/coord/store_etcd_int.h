@@ -125,6 +125,7 @@ struct etcd__store {
     int64_t lease;
     uint64_t last_id;
     struct etcd__txn *queue, **queue_last, *flight;
+    struct etcd__txn **queue_urgent_end; /* all commits from here on can wait */
     unsigned queued;
     size_t queued_bytes;
     struct gtm_map *busy; /* key → who reads and writes it (counts) */

@@ -30,6 +30,7 @@ struct etcd__txn {
     unsigned slot, slot_tries;
     uint64_t id;
     uint64_t next_ms, late_ms, give_up_ms, wait_until_ms;
+    bool can_wait; /* others overtake it in the queue */
     bool marked;   /* its keys, in store->busy */
     bool leased;   /* it writes something with this node's lease */
     bool maybe;    /* a copy of it whose answer is not known may have happened, or may yet */

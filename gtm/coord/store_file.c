@@ -234,7 +234,7 @@ static int file_commit(struct gtm_store *store, const struct gtm_store_change *c
     size_t bytes = 0;
     for (size_t i = 0; i < count; i++)
         bytes += changes[i].kind == GTM_STORE_PUT ? changes[i].value_len : 0;
-    if (file->queued >= GTM_STORE_PENDING_MAX || file->queued_bytes + bytes > QUEUED_BYTES_MAX)
+    if (file->queued >= GTM_STORE_COMMITS_MAX || file->queued_bytes + bytes > QUEUED_BYTES_MAX)
         return GTM_ELIMIT;
     struct coord__commit *c = coord__commit_copy(changes, count, done, arg);
     if (!c)

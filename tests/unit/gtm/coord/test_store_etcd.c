@@ -211,6 +211,38 @@ static void order_is_kept_for_a_key(void **state)
     assert_value("d/1", "2");
 }
 
+static void a_failover_does_not_wait_for_reports(void **state)
+{
+    struct outcome reports = {0}, failover = {0};
+    struct gtm_store_change report = put("fleet/web/eu", "{}", GTM_STORE_ANY),
+                            owner = put("group/orders/own", "{}", GTM_STORE_ANY);
+    unsigned queued = 0;
+    while (gtm_store_commit(store, &report, 1, done, &reports) == GTM_OK)
+        queued++;
+    assert_int_equal(queued, GTM_STORE_COMMITS_MAX / 2);
+    int64_t before = fake.revision;
+    assert_int_equal(gtm_store_commit(store, &owner, 1, done, &failover), GTM_OK);
+    wait_done(&failover);
+    assert_int_equal(failover.revision, before + 1);
+    close_store();
+    assert_int_equal(reports.calls, queued);
+}
+
+static void no_commit_overtakes_one_that_has_its_key(void **state)
+{
+    struct outcome outcomes[3] = {0};
+    struct gtm_store_change changes[] = {
+        put("fleet/web/eu", "1", GTM_STORE_ANY), put("fleet/web/eu", "2", GTM_STORE_ANY),
+        put("override/x", "2", GTM_STORE_ANY), put("override/x", "3", GTM_STORE_ANY)};
+    assert_int_equal(gtm_store_commit(store, &changes[0], 1, done, &outcomes[0]), GTM_OK);
+    assert_int_equal(gtm_store_commit(store, &changes[1], 2, done, &outcomes[1]), GTM_OK);
+    assert_int_equal(gtm_store_commit(store, &changes[3], 1, done, &outcomes[2]), GTM_OK);
+    for (size_t i = 0; i < 3; i++)
+        wait_done(&outcomes[i]);
+    assert_value("fleet/web/eu", "2");
+    assert_value("override/x", "3");
+}
+
 static void a_slot_used_before_is_learned(void **state)
 {
     must_put("d/1", "1");
@@ -451,6 +483,8 @@ int main(void)
         OPEN_TEST(what_was_said_not_to_happen_never_does),
         OPEN_TEST(unanswered_questions_end),
         OPEN_TEST(order_is_kept_for_a_key),
+        OPEN_TEST(a_failover_does_not_wait_for_reports),
+        OPEN_TEST(no_commit_overtakes_one_that_has_its_key),
         OPEN_TEST(a_slot_used_before_is_learned),
         OPEN_TEST(failures_are_worded),
         OPEN_TEST(closing_tells_the_truth),

@@ -213,10 +213,10 @@ static void commits_are_bounded(void **state)
     struct gtm_store_change c = put("k", "1", GTM_STORE_ANY);
     int rc = 0;
     unsigned n = 0;
-    while ((rc = gtm_store_commit(store, &c, 1, NULL, NULL)) == 0 && n < 5000)
+    while ((rc = gtm_store_commit(store, &c, 1, NULL, NULL)) == 0 && n < 2 * GTM_STORE_COMMITS_MAX)
         n++;
     assert_int_equal(rc, GTM_ELIMIT);
-    assert_in_range(n, GTM_STORE_PENDING_MAX, GTM_STORE_PENDING_MAX + 1);
+    assert_in_range(n, GTM_STORE_COMMITS_MAX, GTM_STORE_COMMITS_MAX + 1);
     close_store(); /* finishes them all */
     assert_int_equal(open_store(), 0);
     assert_value("k", "1", n);
