@@ -459,6 +459,9 @@ bool ms_set_up(struct ms *ms, bool primary);    /* carries out SET_UP */
 bool ms_lift_lock(struct ms *ms);
 bool ms_restore_lock(struct ms *ms);
 bool ms_resume_events(struct ms *ms); /* switches the scheduler on, if gtm has switched it off */
+/* One client's unfinished logins would block all behind its proxy. And a MariaDB that demands TLS
+ * counts each of gtm's network probes as one. */
+bool ms_risks_host_blocks(const struct ms *ms);
 /* These complete an inspection that has filled *db. The first is only for a dry run. */
 void ms_list_changes(struct ms *ms, const struct repl_database *db, struct repl_outlook *outlook);
 void ms_find_access(struct ms *ms, const struct repl_database *db, struct repl_findings *findings);

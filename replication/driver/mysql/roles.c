@@ -285,10 +285,10 @@ static bool leave_source(struct ms *ms)
 
 /* Only logins reset a host's count of errors, and a standby may have had none from a proxy. Setting
  * the cache's size empties it in every version. A failure must not hold up the promotion. */
-static void unblock_proxies(struct ms *ms)
+static void unblock_hosts(struct ms *ms)
 {
     struct gtm_error err = ms->err;
-    if (ms->call->proxied && ms_number(ms_setting(ms, "max_connect_errors")) < UINT32_MAX)
+    if (ms_risks_host_blocks(ms) && ms_number(ms_setting(ms, "max_connect_errors")) < UINT32_MAX)
         MS_DO(ms, "SET GLOBAL host_cache_size = @@host_cache_size");
     ms->err = err;
 }
@@ -307,7 +307,7 @@ bool ms_promote(struct ms *ms, const struct repl_action *action)
         return ms_fail(ms, GTM_ESTATE, "it no longer has the data with which it was chosen");
     if (ms->mariadb && !harmless && !ms->status.mine)
         ms->saved.buried = ms->status.errant;
-    unblock_proxies(ms);
+    unblock_hosts(ms);
     return open_for_writes(ms, action);
 }
 

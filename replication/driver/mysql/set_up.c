@@ -21,20 +21,25 @@ static const struct setting {
     {"userstat", "ON", NULL, false}, /* for unlogged.c */
     {"sync_relay_log", "1", NULL, true},
     {"sync_binlog", "1", NULL, true},
-    /* One client's unfinished logins would block all behind its proxy. This also lifts a block. */
-    {"max_connect_errors", "4294967295", "100", false},
+    {"max_connect_errors", "4294967295", "100", false}, /* this also lifts a block */
     {"slave_net_timeout", "8", "60", false},
     {"rpl_semi_sync_slave_kill_conn_timeout", "1", "5", true},
     {"thread_pool_stall_limit", "20", "500", true},
     {0},
 };
 
+bool ms_risks_host_blocks(const struct ms *ms)
+{
+    return ms->call->proxied ||
+           (ms->mariadb && ms_same_value(ms_setting(ms, "require_secure_transport"), "ON"));
+}
+
 static bool is_due(const struct ms *ms, const struct setting *s)
 {
     const char *value = ms_setting(ms, s->name);
     if (ms_begins(s->name, "sync_") && ms_accepts(ms, REPL_DEFECT_FLUSH))
         return false;
-    if (ms_same(s->name, "max_connect_errors") && !ms->call->proxied)
+    if (ms_same(s->name, "max_connect_errors") && !ms_risks_host_blocks(ms))
         return false;
     if (ms_same(s->name, "gtid_strict_mode") && ms->saved.buried)
         return false;

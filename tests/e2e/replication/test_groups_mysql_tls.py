@@ -88,6 +88,10 @@ def test_streams_are_verified_and_only_the_agent_vouches_for_a_new_certificate(f
         for host in group.hosts:
             logs = [host.log, host.data / "general.log", host.data / "slow.log", *host.data.glob("bin.0*")]
             assert [log for log in logs if b"Gg1-" in log.read_bytes()] == []
+        if primary.mariadb:
+            assert primary.value("SELECT @@max_connect_errors") == 100
+            primary.sql("SET GLOBAL require_secure_transport = ON")
+            wait_for(lambda: primary.value("SELECT @@max_connect_errors") == 2**32 - 1, "gtm's probes can get no host blocked")
 
 
 @long
