@@ -230,7 +230,7 @@ def test_a_name_that_fails_keeps_its_last_records():
         web[2].set("stopped")
         wait_for(lambda: not node.addresses(f"all.{PLAIN}"), "the name fails")
         node.write("cluster.yaml", intent(servers) + "  - {name: example.net, file: z, transfer: [{networks: 127.0.0.0/8}], " +
-                   FOLLOW + "names: [{name: all, types: [A], policy: all}]}\n")
+                   "secondaries_follow: true, names: [{name: all, types: [A], policy: all}]}\n")
         ctl(node, "reload")
         wait_for(lambda: "transfer/example.net" in (node.dir / "data" / "state.jsonl").read_text(), "the node has looked at all zones since")
         assert [ledger.transfer(node, zone).addresses for zone in ZONES] == [servers[2:]] * 2
