@@ -8,7 +8,6 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/base/fs.h"
-#include "gtm/base/json_move.h"
 #include "gtm/base/json_scan.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
@@ -220,7 +219,7 @@ struct gtm_json *gtm_json_get(const struct gtm_json *object, const char *key)
     if (gtm_json_type(object) != GTM_JSON_OBJECT)
         return NULL;
     for (cJSON *child = cnode(object)->child; child; child = child->next)
-        if (child->string && strcmp(child->string, key) == 0)
+        if (child->string && child->string[0] == key[0] && strcmp(child->string, key) == 0)
             return value_of(child);
     return NULL;
 }
@@ -304,65 +303,6 @@ size_t gtm_json_count(const struct gtm_json *value)
     EACH_ITEM(child, value)
         n++;
     return n;
-}
-
-/* An RFC 6901 array index: digits without leading zeros; -1 for anything else ("-" too). */
-static long pointer_index(const char *token, size_t len)
-{
-    long index = 0;
-    if (len == 0 || len > 9 || (token[0] == '0' && len > 1))
-        return -1;
-    for (size_t i = 0; i < len; i++) {
-        if (token[i] < '0' || token[i] > '9')
-            return -1;
-        index = index * 10 + (token[i] - '0');
-    }
-    return index;
-}
-
-/* Whether key equals the pointer token with ~0 and ~1 undone; false on a malformed escape. */
-static bool token_is(const char *token, size_t len, const char *key)
-{
-    size_t i = 0;
-    for (; i < len && *key; i++, key++) {
-        char c = token[i];
-        if (c == '~') {
-            if (++i == len || (token[i] != '0' && token[i] != '1'))
-                return false;
-            c = token[i] == '0' ? '~' : '/';
-        }
-        if (c != *key)
-            return false;
-    }
-    return i == len && !*key;
-}
-
-struct gtm_json *gtm_json_pointer(const struct gtm_json *root, const char *pointer)
-{
-    const struct gtm_json *at = root;
-    while (at && *pointer) {
-        if (*pointer != '/')
-            return NULL;
-        const char *token = ++pointer;
-        size_t len = strcspn(pointer, "/");
-        pointer += len;
-        const struct gtm_json *child = gtm_json_first(at);
-        if (gtm_json_type(at) == GTM_JSON_ARRAY) {
-            long index = pointer_index(token, len);
-            while (child && index > 0) {
-                child = gtm_json_next(child);
-                index--;
-            }
-            at = index == 0 ? child : NULL;
-        } else if (gtm_json_type(at) == GTM_JSON_OBJECT) {
-            while (child && !token_is(token, len, gtm_json_key(child)))
-                child = gtm_json_next(child);
-            at = child;
-        } else {
-            at = NULL;
-        }
-    }
-    return (struct gtm_json *)(uintptr_t)at;
 }
 
 void gtm_json_edit(struct gtm_json *value, void (*edit)(char *text))

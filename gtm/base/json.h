@@ -77,6 +77,9 @@ struct gtm_json *gtm_json_object(void);
 struct gtm_json *gtm_json_array(void);
 void gtm_json_add(struct gtm_json *object, const char *key, struct gtm_json *child);
 void gtm_json_append(struct gtm_json *array, struct gtm_json *child);
+/* Appends the items of the array `from` to `to`, and leaves it empty. If `from` is NULL or no
+ * array, nothing happens. It must not be part of a read-only tree. */
+void gtm_json_move_items(struct gtm_json *to, struct gtm_json *from);
 /* Frees the member, if it is there; so a value is replaced. Returns the object. */
 struct gtm_json *gtm_json_without(struct gtm_json *object, const char *key);
 struct gtm_json *gtm_json_add_object(struct gtm_json *object, const char *key);
@@ -99,11 +102,12 @@ void gtm_json_add_time(struct gtm_json *object, const char *key, int64_t wall_ms
 void gtm_json_append_str(struct gtm_json *array, const char *s);
 void gtm_json_append_i64(struct gtm_json *array, int64_t v);
 void gtm_json_append_num(struct gtm_json *array, double v);
-/* A deep copy, or NULL. */
 /* Gives each string in value (keys are none) to edit, which may change it in place, not lengthen
  * it. */
 void gtm_json_edit(struct gtm_json *value, void (*edit)(char *text));
-struct gtm_json *gtm_json_copy(const struct gtm_json *value);
+struct gtm_json *gtm_json_copy(const struct gtm_json *value); /* a deep copy, or NULL */
+/* Whether both would print the same text, so the order of members counts. NULL equals only NULL. */
+bool gtm_json_equal(const struct gtm_json *a, const struct gtm_json *b);
 /* A new string (gtm_free); pretty = two-space indent. NULL when out of memory or incomplete. */
 char *gtm_json_print(const struct gtm_json *value, bool pretty);
 /* Prints a root on one line, as above, and frees it. */

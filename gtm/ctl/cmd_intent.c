@@ -3,7 +3,6 @@
  * gtmctl history, export, get and describe: reading the intent.
  */
 #include "gtm/base/fs.h"
-#include "gtm/base/json_move.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/aliases.h"
 #include "gtm/ctl/client.h"

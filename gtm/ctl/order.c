@@ -5,7 +5,6 @@
 #include "gtm/ctl/order.h"
 
 #include "gtm/base/clock.h"
-#include "gtm/base/json_move.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"

@@ -3,7 +3,6 @@
  * Tables and fields. See show.h.
  */
 #include "gtm/base/clock.h"
-#include "gtm/base/json_move.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/show.h"

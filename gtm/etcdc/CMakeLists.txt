@@ -27,7 +27,7 @@ endif()
 
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/*.c)
 foreach(unit assert backoff base64 buf clock err fs fs_look hex http http_codes http_files http_headers http_login
-             http_pool http_proxy json json_print json_scan log loop map mem rand sha text thread tls turn url utf8)
+             http_pool http_proxy json json_print json_scan json_walk log loop map mem rand sha text thread tls turn url utf8)
   list(APPEND sources ${root}/gtm/base/${unit}.c)
 endforeach()
 add_library(etcdc_objects OBJECT ${sources})

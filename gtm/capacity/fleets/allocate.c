@@ -206,7 +206,7 @@ static bool change_matters(const struct gtm_json *old, const struct gtm_json *al
                                        "usual", "event_needs", "mix",  "runaway", "standby",
                                        "woken", "returns",     "stays"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-        if (!fleets__json_equal(gtm_json_get(old, keys[i]), gtm_json_get(alloc, keys[i])))
+        if (!gtm_json_equal(gtm_json_get(old, keys[i]), gtm_json_get(alloc, keys[i])))
             return true;
     EACH_ITEM(a, gtm_json_get(alloc, "after"))
         if (gtm_json_as_i64(a, 0) > fleets__count(gtm_json_get(old, "after"), gtm_json_key(a)))
@@ -223,9 +223,9 @@ static bool is_write_due(const struct fleets__fleet *fleet, const struct gtm_jso
     for (size_t i = 0; i < fleet->sites_count; i++)
         if (change_matters(fleet->sites[i].alloc, gtm_json_get(regions, fleet->sites[i].name)))
             return true;
-    return !fleets__json_equal(gtm_json_get(old, "covered"), gtm_json_get(doc, "covered")) ||
+    return !gtm_json_equal(gtm_json_get(old, "covered"), gtm_json_get(doc, "covered")) ||
            (since_ms >= REFRESH_MS && since_ms / 1000 >= bytes / REFRESH_BYTES_PER_S &&
-            !fleets__json_equal(gtm_json_get(old, "regions"), regions));
+            !gtm_json_equal(gtm_json_get(old, "regions"), regions));
 }
 
 /* Writes the allocation if that is due. Returns false if it is too large for etcd. */

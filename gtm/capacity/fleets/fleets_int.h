@@ -105,6 +105,7 @@ struct gtm_fleets {
     unsigned reports_left;   /* that this turn may still make */
     uint64_t plan_ms;        /* the next round starts no sooner */
     uint64_t turned_ms, swept_ms;
+    uint64_t rest_ms; /* that the last turn has earned */
     struct gtm_docs docs;
     struct fleets__command *commands; /* a list of those that wait for providers */
     gtm_require_fn *require;
@@ -139,8 +140,6 @@ bool fleets__write(struct gtm_fleets *fleets, const char *key, const struct gtm_
 int64_t fleets__count(const struct gtm_json *object, const char *key);
 /* Adds a count, or null for a negative one. */
 void fleets__add_count(struct gtm_json *object, const char *key, int64_t count);
-/* Returns true if both print alike, or both are NULL. */
-bool fleets__json_equal(const struct gtm_json *a, const struct gtm_json *b);
 /* Reads up to GTM_ACT_POOLS_MAX instance pools into ret, and returns how many. list may be NULL. */
 size_t fleets__read_pools(const struct gtm_json *list, struct gtm_act_pool *ret);
 /* Adds such a list, unless count is 0. */

@@ -33,15 +33,6 @@ void fleets__add_count(struct gtm_json *object, const char *key, int64_t count)
         gtm_json_add_i64(object, key, count);
 }
 
-bool fleets__json_equal(const struct gtm_json *a, const struct gtm_json *b)
-{
-    char *x = a ? gtm_json_print(a, false) : NULL, *y = b ? gtm_json_print(b, false) : NULL;
-    bool equal = x && y ? strcmp(x, y) == 0 : !a && !b;
-    gtm_free(x);
-    gtm_free(y);
-    return equal;
-}
-
 size_t fleets__read_pools(const struct gtm_json *list, struct gtm_act_pool *ret)
 {
     size_t count = 0;

@@ -212,8 +212,7 @@ static bool is_urgent_change(const struct gtm_json *old, const struct gtm_json *
         "/late",           "/warm_missed", "/released",    "/seen/floor", "/seen/ceiling",
         "/seen/hindrance", "/owner_gone",  "/taken/floor", "/memo",       "/own_before"};
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
-        if (!fleets__json_equal(gtm_json_pointer(old, places[i]),
-                                gtm_json_pointer(report, places[i])))
+        if (!gtm_json_equal(gtm_json_pointer(old, places[i]), gtm_json_pointer(report, places[i])))
             return true;
     /* Somebody may be waiting for the minimum replicas to serve. */
     const struct gtm_json *was = gtm_json_get(old, "seen"), *now = gtm_json_get(report, "seen");
@@ -238,7 +237,7 @@ void fleets__write_report(struct fleets__actor *a)
     }
     fleets->reports_left--;
     struct gtm_json *report = make_report(a);
-    if (fleets__json_equal(report, site->report.json)) {
+    if (gtm_json_equal(report, site->report.json)) {
         a->compare_ms = now_ms + COUNTS_MS;
     } else {
         bool urgent = is_urgent_change(site->report.json, report);

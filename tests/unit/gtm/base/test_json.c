@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gtm/base/json.h"
-#include "gtm/base/json_move.h"
 
 #include "gtm/base/mem.h"
 #include "tests/support/unit.h"
@@ -531,6 +530,44 @@ static void items_are_visited_in_order_and_members_compared(void **state)
     gtm_json_free(root);
 }
 
+static void values_are_equal_if_they_print_alike(void **state)
+{
+    static const char *const texts[] = {"null",
+                                        "true",
+                                        "false",
+                                        "0",
+                                        "1",
+                                        "1.5",
+                                        "\"1\"",
+                                        "\"\"",
+                                        "[]",
+                                        "{}",
+                                        "[1]",
+                                        "[1,2]",
+                                        "[2,1]",
+                                        "[[1]]",
+                                        "{\"a\":1}",
+                                        "{\"b\":1}",
+                                        "{\"a\":1,\"b\":1}",
+                                        "{\"b\":1,\"a\":1}",
+                                        "9007199254740992",
+                                        "9007199254740993"};
+    const size_t count = sizeof(texts) / sizeof(texts[0]);
+    for (size_t i = 0; i < count * count; i++) {
+        struct gtm_json *a = gtm_json_parse(texts[i / count], strlen(texts[i / count]), NULL);
+        struct gtm_json *b = gtm_json_parse(texts[i % count], strlen(texts[i % count]), NULL);
+        assert_int_equal(gtm_json_equal(a, b), i / count == i % count);
+        assert_false(gtm_json_equal(a, NULL));
+        gtm_json_free(a);
+        gtm_json_free(b);
+    }
+    struct gtm_json *built = gtm_json_array(), *stored = gtm_json_parse("[null]", 6, NULL);
+    gtm_json_append_num(built, HUGE_VAL);
+    assert_true(gtm_json_equal(built, stored) && gtm_json_equal(NULL, NULL));
+    gtm_json_free(built);
+    gtm_json_free(stored);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -545,6 +582,7 @@ int main(void)
         cmocka_unit_test(keys_are_case_sensitive_and_types_are_kept),
         cmocka_unit_test(strings_are_unescaped),
         cmocka_unit_test(pointers),
+        cmocka_unit_test(values_are_equal_if_they_print_alike),
         cmocka_unit_test(builders_print),
         cmocka_unit_test(what_is_incomplete_does_not_print),
         cmocka_unit_test(every_allocation_may_fail_while_building),
