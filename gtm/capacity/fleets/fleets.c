@@ -15,8 +15,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TURN_GAP_MS  50 /* health changes come in bursts */
-#define TURN_REPORTS 32
+#define TURN_GAP_MS  50   /* health changes come in bursts */
+#define TURN_REST    9    /* times as long as a turn took, since each visits every site */
+#define TURN_REPORTS 32   /* and one more for each fleet */
 #define RETRY_MS     3000 /* after which a write that failed is made again */
 
 uint64_t fleets__mono_ms(const struct gtm_fleets *fleets)
@@ -385,8 +386,9 @@ static void on_turn(void *arg)
     bool serves = fleets->host->serves(fleets->host->ctx) && !has_only_saved_copy(fleets);
     const struct policy_survey *survey =
         fleets__sync(fleets) && serves ? gtm_capacity_now(fleets->opts.capacity) : NULL;
+    uint64_t began_ns = gtm_thread_cpu_ns();
     fleets->turned_ms = fleets__mono_ms(fleets);
-    fleets->reports_left = TURN_REPORTS;
+    fleets->reports_left = TURN_REPORTS + (unsigned)fleets->count;
     size_t first = fleets->count ? gtm_rand_below(&fleets->rand, (uint32_t)fleets->count)
                                  : 0; /* so that no fleet starves */
     for (size_t n = 0; n < fleets->count; n++) {
@@ -404,12 +406,14 @@ static void on_turn(void *arg)
     fleets__poll_commands(fleets);
     if (serves)
         run_leader(fleets, fleets->turned_ms);
+    fleets->rest_ms = TURN_REST * (gtm_thread_cpu_ns() - began_ns) / 1000000;
 }
 
 void fleets__schedule_turn(struct gtm_fleets *fleets, uint64_t delay_ms)
 {
     uint64_t since_ms = fleets__mono_ms(fleets) - fleets->turned_ms;
-    uint64_t gap_ms = since_ms < TURN_GAP_MS ? TURN_GAP_MS - since_ms : 0;
+    uint64_t rest_ms = fleets->rest_ms > TURN_GAP_MS ? fleets->rest_ms : TURN_GAP_MS;
+    uint64_t gap_ms = since_ms < rest_ms ? rest_ms - since_ms : 0;
     gtm_timer_soon(fleets->turn_timer, delay_ms > gap_ms ? delay_ms : gap_ms);
 }
 

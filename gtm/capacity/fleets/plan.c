@@ -157,13 +157,9 @@ static void on_job_done(void *arg)
 {
     struct fleets__job *job = arg;
     struct gtm_fleets *fleets = job->fleets;
-    if (fleets) {
+    uint64_t began_ns = gtm_thread_cpu_ns();
+    if (fleets)
         fleets->job = NULL;
-        if (fleets->plan_ms) /* about a fifth of a core at most */
-            fleets->plan_ms += 4 * job->took_ms;
-        if (!fleets->plan_ms || fleets->cursor)
-            gtm_fleets_look(fleets);
-    }
     if (fleets && job->rc)
         gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: minimum replicas stay as they are");
     else if (fleets && fleets->intent == fleets->host->now->intent &&
@@ -172,6 +168,10 @@ static void on_job_done(void *arg)
             if (job->part_of[f])
                 fleets__allocate(&fleets->all[f], job->plans[f], job->part_of[f]->fit,
                                  job->part_of[f]->conf.survive != GTM_SURVIVE_NONE);
+    if (fleets && fleets->plan_ms) /* about a tenth of a core at most */
+        fleets->plan_ms += 9 * (job->took_ms + (gtm_thread_cpu_ns() - began_ns) / 1000000);
+    if (fleets && (!fleets->plan_ms || fleets->cursor))
+        gtm_fleets_look(fleets);
     job_free(job);
 }
 
