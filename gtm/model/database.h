@@ -77,7 +77,8 @@ struct gtm_group {
     unsigned (*pairs)[2]; /* regions; either way */
     size_t pairs_count;
     enum gtm_store_loss on_store_loss;
-    bool waits; /* it may not begin: see tables/intent_waiting.h */
+    char *writer_name; /* the first host name that leads to its primary; NULL = none */
+    bool waits;        /* it may not begin: see tables/intent_waiting.h */
     struct gtm_srcpos pos;
 };
 /* Its members have agents, and one primary that gtm moves. All but those of keys and values. */

@@ -3,25 +3,8 @@
  * Where clients find a group, and how its hosts are tuned. See groups.h and deploy/openapi.yaml.
  */
 #include "gtm/api/failover/groups.h"
-#include "gtm/base/mem.h"
 #include "replication/core/clients/pooler.h"
 #include "replication/core/clients/proxy.h"
-
-#include <string.h>
-
-static char *writer_name(const struct gtm_intent *intent, int group)
-{
-    for (size_t z = 0; z < intent->zones_count; z++)
-        for (size_t n = 0; n < intent->zones[z].names_count; n++) {
-            const struct gtm_dynamic_name *one = &intent->zones[z].names[n];
-            if (one->has_group && (int)one->group == group && !one->reader &&
-                !strpbrk(one->name, "*_"))
-                return strcmp(one->name, "@") == 0
-                           ? gtm_strdup(intent->zones[z].name)
-                           : gtm_asprintf("%s.%s", one->name, intent->zones[z].name);
-        }
-    return NULL;
-}
 
 static struct gtm_json *add_host(struct gtm_json *hosts, const char *name, const char *congestion)
 {
@@ -34,9 +17,8 @@ static struct gtm_json *add_host(struct gtm_json *hosts, const char *name, const
 void gtm_api_add_hosts(struct gtm_json *item, const struct gtm_intent *intent,
                        const struct repl_view *view)
 {
-    char *name = writer_name(intent, gtm_intent_group(intent, view->spec->name));
-    gtm_json_add_str(item, "writer_name", name);
-    gtm_free(name);
+    int group = gtm_intent_group(intent, view->spec->name);
+    gtm_json_add_str(item, "writer_name", group < 0 ? NULL : intent->groups[group].writer_name);
     struct gtm_json *hosts = gtm_json_add_array(item, "hosts");
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_member *member = &view->spec->members[m];

@@ -70,9 +70,12 @@ struct gtm__waiter {
 
 /* What the safety rules say of an automatic failover. That is the same for all groups. */
 struct gtm__rulings {
-    uintptr_t intent; /* the configuration; only compared */
+    uintptr_t intent;  /* the configuration; only compared */
+    int64_t loaded_ms; /* of that, since a later one may have the same address */
     int64_t orders_head;
-    uint64_t at_ms; /* monotonic */
+    uint64_t at_ms;                       /* monotonic */
+    const struct gtm_rule *headroom_rule; /* of the configuration, or NULL */
+    bool headroom_overridden;
     char forbidden[REPL_TEXT_BYTES], refusing_rules[REPL_RULES_BYTES];
     struct gtm_limits limits;
 };

@@ -247,19 +247,26 @@ static enum repl_gate_result has_headroom(const void *ctx, const char *region,
 }
 
 /* A lack of headroom blocks in the name of the rule capacity_left, so that it can be overridden. */
-static void set_capacity_gate(const struct gtm_groups *groups, const char *overridden,
-                              struct gtm_group_now *now)
+static void find_headroom_rule(const struct gtm_groups *groups, const char *overridden,
+                               struct gtm__rulings *ret)
 {
     const struct gtm_rule *rule;
-    now->survey = groups->opts.survey ? groups->opts.survey(groups->opts.ctx) : NULL;
-    now->headroom_rule = NULL;
+    ret->headroom_rule = NULL;
     for (size_t i = 0;
-         (rule = rule_at(groups, i)) && (!now->headroom_rule || now->headroom_overridden); i++) {
+         (rule = rule_at(groups, i)) && (!ret->headroom_rule || ret->headroom_overridden); i++) {
         if (rule->kind != GTM_RULE_CAPACITY_LEFT)
             continue;
-        now->headroom_rule = rule;
-        now->headroom_overridden = gtm_rule_is_named(overridden, rule->name);
+        ret->headroom_rule = rule;
+        ret->headroom_overridden = gtm_rule_is_named(overridden, rule->name);
     }
+}
+
+static void set_capacity_gate(const struct gtm_groups *groups, const struct gtm__rulings *rulings,
+                              struct gtm_group_now *now)
+{
+    now->survey = groups->opts.survey ? groups->opts.survey(groups->opts.ctx) : NULL;
+    now->headroom_rule = rulings->headroom_rule;
+    now->headroom_overridden = rulings->headroom_overridden;
     now->world.has_headroom = now->survey ? has_headroom : NULL;
     now->world.headroom_ctx = now;
 }
@@ -350,11 +357,13 @@ static void evaluate_rules(const struct gtm_groups *groups, bool planned, const 
                            struct gtm__rulings *ret)
 {
     ret->intent = (uintptr_t)groups->opts.now->intent;
+    ret->loaded_ms = groups->opts.now->intent_loaded_ms;
     ret->orders_head = orders_revision(groups);
     ret->at_ms = gtm_mono_ms(groups->opts.common);
     find_refusal(groups, planned, overridden, ret->forbidden);
     list_refusing_rules(groups, ret->refusing_rules);
     read_limits(groups, overridden, &ret->limits);
+    find_headroom_rule(groups, overridden, ret);
 }
 
 static int read_group(const struct gtm_groups *groups, const char *group, const char *overridden,
@@ -388,7 +397,7 @@ static int read_group(const struct gtm_groups *groups, const char *group, const 
                                      .refusing_rules = ret->refusing_rules,
                                      .drained = ret->drained,
                                      .unwritable = why_unwritable(groups, ret->unwritable)};
-    set_capacity_gate(groups, overridden, ret);
+    set_capacity_gate(groups, rulings, ret);
     ret->limits = rulings->limits;
     ret->limits_source =
         (struct gtm_limits_source){&ret->limits, groups->opts.store, groups->table};
@@ -414,6 +423,7 @@ int gtm_groups__read_to_report(const struct gtm_groups *groups, const char *grou
     if (!last)
         return gtm_groups_read_now(groups, group, false, NULL, ret, err);
     if (last->intent != (uintptr_t)groups->opts.now->intent ||
+        last->loaded_ms != groups->opts.now->intent_loaded_ms ||
         last->orders_head != orders_revision(groups) ||
         gtm_mono_ms(groups->opts.common) - last->at_ms >= RULINGS_MS)
         evaluate_rules(groups, false, NULL, last);

@@ -29,8 +29,10 @@ static void fini(struct gtm_intent *intent)
 {
     for (size_t i = 0; i < intent->pools_count; i++)
         gtm_free(intent->pools[i].by_name);
-    for (size_t i = 0; i < intent->groups_count; i++)
+    for (size_t i = 0; i < intent->groups_count; i++) {
         gtm_free(intent->groups[i].pairs);
+        gtm_free(intent->groups[i].writer_name);
+    }
     for (size_t i = 0; i < intent->regions_count; i++)
         gtm_fate_free(intent->regions[i].fate);
     gtm_schema_fini(&gtm_intent_table, intent);
@@ -91,6 +93,23 @@ static bool kept_is_whole(const struct gtm_intent *intent)
     return whole;
 }
 
+/* Returns false without memory. */
+static bool name_writers(struct gtm_intent *intent, const struct gtm_zone_conf *zone)
+{
+    for (size_t n = 0; n < zone->names_count; n++) {
+        const struct gtm_dynamic_name *one = &zone->names[n];
+        if (!one->has_group || one->reader || strpbrk(one->name, "*_") ||
+            intent->groups[one->group].writer_name)
+            continue;
+        intent->groups[one->group].writer_name = strcmp(one->name, "@") == 0
+                                                     ? gtm_strdup(zone->name)
+                                                     : gtm_asprintf("%s.%s", one->name, zone->name);
+        if (!intent->groups[one->group].writer_name)
+            return false;
+    }
+    return true;
+}
+
 static void parse_root(struct gtm_parse *p, struct gtm_intent *intent,
                        const struct gtm_yaml_node *root)
 {
@@ -124,6 +143,8 @@ static void parse_root(struct gtm_parse *p, struct gtm_intent *intent,
         gtm_check_totals(p, intent, root);
     if (!p->nomem && !gtm_intent_list_inactive(intent))
         p->nomem = true;
+    for (size_t z = 0; !p->nomem && p->diags->errors == 0 && z < intent->zones_count; z++)
+        p->nomem = !name_writers(intent, &intent->zones[z]);
     for (size_t i = 0; i < intent->pools_count; i++)
         sort_endpoints(&intent->pools[i]);
     if (!p->nomem && !kept_is_whole(intent))
