@@ -46,12 +46,14 @@ struct policy_local policy_local_time(const struct policy_zone *zone, int64_t un
     return local;
 }
 
-static bool day_matches(const struct gtm_cron *cron, int64_t day)
+/* Returns 0 if the day matches, and otherwise a number of days from it on that do not. */
+static int days_to_skip(const struct gtm_cron *cron, int64_t day, int way)
 {
     struct policy_local d = date_of(day);
+    if (!(cron->months >> d.month & 1))
+        return way < 0 ? d.day : d.day < 28 ? 29 - d.day : 1;
     bool of_month = cron->days >> d.day & 1, of_week = cron->weekdays >> d.weekday & 1;
-    return (cron->months >> d.month & 1) &&
-           (cron->either_day ? of_month || of_week : of_month && of_week);
+    return !(cron->either_day ? of_month || of_week : of_month && of_week);
 }
 
 /* Moves *clock, a whole minute, to the first that matches, itself included. way: 1 or -1. */
@@ -59,15 +61,17 @@ static bool match_from(const struct gtm_cron *cron, int way, int64_t *clock)
 {
     int64_t day = floor_div(*clock, DAY_S);
     int minute = (int)(*clock - day * DAY_S) / 60;
-    for (int n = 0; n<SEARCH_DAYS; n++, day += way, minute = way> 0 ? 0 : 1439) {
-        if (!day_matches(cron, day))
-            continue;
-        for (; minute >= 0 && minute < 1440; minute += way) {
+    for (int n = 0; n < SEARCH_DAYS;) {
+        int skip = days_to_skip(cron, day, way);
+        for (; !skip && minute >= 0 && minute < 1440; minute += way) {
             if ((cron->hours >> minute / 60 & 1) && (cron->minutes >> minute % 60 & 1)) {
                 *clock = day * DAY_S + (int64_t)minute * 60;
                 return true;
             }
         }
+        n += skip + !skip;
+        day += (int64_t)way * (skip + !skip);
+        minute = way > 0 ? 0 : 1439;
     }
     return false;
 }
