@@ -12,6 +12,7 @@
 #include "gtm/coord/store_file_changes.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #define FILE_BYTES_MAX (1u << 30)
 
@@ -55,10 +56,12 @@ int gtm_store_peek(const char *data_dir, bool in_cluster, const char *prefix,
     int64_t revision = 0;
     int rc = path ? gtm_fs_read(path, FILE_BYTES_MAX, &text, &len, err) : gtm_error_nomem(err);
     struct peek peek = {prefix, visit, arg};
-    if (rc == GTM_OK && !in_cluster)
+    char *changes = gtm_fs_join(data_dir, COORD__CHANGES_FILE);
+    if (rc == GTM_OK && !in_cluster && (!changes || access(changes, F_OK) == 0))
         rc = visit_standalone(data_dir, text, len, &peek, err);
     else if (rc == GTM_OK && text && strstr(text, prefix)) /* most have none, and are not parsed */
         rc = coord__snapshot_parse(text, len, add, &peek, &revision, err);
+    gtm_free(changes);
     gtm_free(text);
     gtm_free(path);
     return rc;

@@ -15,7 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SAVE_MS 2000
+#define SAVE_MS           2000
+#define SAVE_BYTES_PER_MS 2000 /* a large copy is saved less often, since it is written whole */
 /* While more than this comes in that time, a copy would be old before it is on disk, and take the
  * processor from a storm of verdicts: saving is put off, but only so many times. */
 #define STORM_BYTES (1u << 20)
@@ -114,7 +115,8 @@ static void on_save(void *arg)
     store->known.heard_ms = etcd__heard_ms(store);
     if (!storm)
         save(store);
-    gtm_timer_start(store->save_timer, SAVE_MS);
+    uint64_t paced_ms = store->mirror.bytes / SAVE_BYTES_PER_MS;
+    gtm_timer_start(store->save_timer, paced_ms > SAVE_MS ? paced_ms : SAVE_MS);
 }
 
 /* --- reading --- */
