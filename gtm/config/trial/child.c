@@ -69,7 +69,7 @@ void gtm__ask(void *child, const char *question, double asked)
         gtm_json_add_str(line, "question", question);
         gtm__say("ask", line);
     }
-    int rc = gtm_view_ask(c->view, question, &said);
+    int rc = gtm_view_ask(c->view, question, shared ? NULL : &said);
     if (rc == GTM_ECORRUPT)
         c->broken = "gave no reply that can be read";
     if (rc || shared)

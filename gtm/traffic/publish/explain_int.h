@@ -30,6 +30,8 @@ struct gtm__explain {
 void gtm__explain_ask(struct gtm__explain *x, size_t qname_len);
 /* Before that: asks with DO, and writes "dnssec". */
 void gtm__explain_signatures(struct gtm__explain *x, size_t qname_len);
+/* Whether the reply has all the records that it announces. */
+bool gtm__explain_is_readable(const struct gtm__explain *x);
 /* Writes "answer" and follows CNAMEs from x->qname. False: the reply is malformed. */
 bool gtm__explain_reply(struct gtm__explain *x);
 /* The target of the CNAME that the reply has for a name, into the name. False: there is none. */

@@ -93,6 +93,19 @@ static bool read_record(const struct gtm__explain *x, size_t *at, struct record 
     return *at <= x->reply_len;
 }
 
+bool gtm__explain_is_readable(const struct gtm__explain *x)
+{
+    struct record r;
+    size_t at = 12;
+    if (x->reply_len < at || !read_name(x, &at, r.owner))
+        return false;
+    unsigned left =
+        dns_get16(x->reply + 6) + (unsigned)dns_get16(x->reply + 8) + dns_get16(x->reply + 10);
+    for (at += 4; left > 0 && read_record(x, &at, &r);)
+        left--;
+    return left == 0 && at <= x->reply_len;
+}
+
 const char *gtm__explain_type(uint16_t type, char out[16])
 {
     static const struct {

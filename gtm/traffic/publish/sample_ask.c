@@ -116,7 +116,8 @@ static void sum_up(const struct gtm_json *answer, struct gtm_said *ret)
 int gtm_view_ask(struct dns_view *view, const char *question, struct gtm_said *ret)
 {
     struct question q;
-    *ret = (struct gtm_said){.rcode = 0};
+    if (ret)
+        *ret = (struct gtm_said){.rcode = 0};
     if (!parse(question, &q))
         return GTM_EPARSE;
     /* Of a publisher only the view is looked at, and the revision as the seed. */
@@ -131,13 +132,16 @@ int gtm_view_ask(struct dns_view *view, const char *question, struct gtm_said *r
     memcpy(x.addr, q.query.addr, sizeof(x.addr));
     memcpy(x.from, q.query.addr, sizeof(x.from));
     memcpy(x.qname, q.name, sizeof(x.qname));
-    if (x.reply && x.root) {
+    if (x.reply && !ret) {
+        gtm__explain_ask(&x, q.name_len);
+        rc = gtm__explain_is_readable(&x) ? GTM_OK : GTM_ECORRUPT;
+    } else if (x.reply && x.root) {
         uint64_t began_ns = gtm_thread_cpu_ns();
         gtm__explain_ask(&x, q.name_len);
         ret->cpu_ns = gtm_thread_cpu_ns() - began_ns;
         rc = gtm__explain_reply(&x) ? GTM_OK : GTM_ECORRUPT;
     }
-    if (rc == GTM_OK) {
+    if (rc == GTM_OK && ret) {
         ret->rcode = x.reply[3] & 15u;
         ret->leads_on = !dns_name_equal(x.qname, q.name);
         sum_up(gtm_json_get(x.root, "answer"), ret);
