@@ -321,20 +321,28 @@ static bool is_allowed(struct apply *a)
     return false;
 }
 
+/* Refuses while a node runs the previous release, of which `lack` is said. */
+static int check_no_older_node(struct apply *a, const char *lack)
+{
+    char node[GTM_NAME_MAX + 1];
+    if (!a->opts.find_older || !a->opts.find_older(a->opts.ctx, node))
+        return GTM_OK;
+    return gtm_error_set(&a->err, GTM_EUNSUPPORTED,
+                         "node %s runs gtm " GTM_PREVIOUS_RELEASE ", which %s: nothing was "
+                         "changed; upgrade it, or if it is gone, run gtmctl node forget %s",
+                         node, lack, node);
+}
+
 /* The previous release reads no list in chunks. A node that has come in beside such a revision
  * serves none anyway, and must not keep the others from changing it. */
 static int check_readers(struct apply *a)
 {
-    char node[GTM_NAME_MAX + 1];
-    if (!a->next->list.blobs_count || (a->base && a->base->list.blobs_count) ||
-        !a->opts.find_older || !a->opts.find_older(a->opts.ctx, node))
+    char lack[96];
+    if (!a->next->list.blobs_count || (a->base && a->base->list.blobs_count))
         return GTM_OK;
-    return gtm_error_set(&a->err, GTM_EUNSUPPORTED,
-                         "node %s runs gtm " GTM_PREVIOUS_RELEASE
-                         ", which cannot read a list of %zu files with these names and sizes: "
-                         "nothing was changed; upgrade it, or if it is gone, run gtmctl node "
-                         "forget %s",
-                         node, a->next->files_count, node);
+    snprintf(lack, sizeof(lack), "cannot read a list of %zu files with these names and sizes",
+             a->next->files_count);
+    return check_no_older_node(a, lack);
 }
 
 static void compared(void *arg)
@@ -408,14 +416,14 @@ static void list_what_begins(struct apply *a, const struct gtm_intent *intent)
 /* The previous release would refuse the whole configuration. */
 static int check_monitor_kinds(struct apply *a, const struct gtm_intent *intent)
 {
-    char node[GTM_NAME_MAX + 1];
-    for (size_t i = 0; a->opts.find_older && i < intent->monitors_count; i++)
-        if (intent->monitors[i].kind == GTM_MONITOR_MYSQL && a->opts.find_older(a->opts.ctx, node))
-            return gtm_error_set(&a->err, GTM_EUNSUPPORTED,
-                                 "node %s runs gtm " GTM_PREVIOUS_RELEASE
-                                 ", which lacks the kind mysql of monitor '%s': nothing was "
-                                 "changed; upgrade it, or if it is gone, run gtmctl node forget %s",
-                                 node, intent->monitors[i].name, node);
+    char lack[GTM_NAME_MAX + 48];
+    for (size_t i = 0; i < intent->monitors_count; i++) {
+        if (intent->monitors[i].kind != GTM_MONITOR_MYSQL)
+            continue;
+        snprintf(lack, sizeof(lack), "lacks the kind mysql of monitor '%s'",
+                 intent->monitors[i].name);
+        return check_no_older_node(a, lack);
+    }
     return GTM_OK;
 }
 
