@@ -93,8 +93,10 @@ static void close_session(struct health_session *s)
 
 static void *open_prober(struct health_io *io, const struct health_spec *spec)
 {
-    static const struct health_protocol protocol = {sizeof(struct mysql_session), step,
-                                                    close_session};
+    static const struct health_protocol protocol = {.session_bytes = sizeof(struct mysql_session),
+                                                    .step = step,
+                                                    .close = close_session,
+                                                    .must_finish_login = true};
     return health__sessions_open(io, spec, &protocol);
 }
 

@@ -436,7 +436,8 @@ static void pg_close(struct health_session *s)
 
 static void *pg_open_prober(struct health_io *io, const struct health_spec *spec)
 {
-    static const struct health_protocol protocol = {sizeof(struct pg_session), pg_step, pg_close};
+    static const struct health_protocol protocol = {
+        .session_bytes = sizeof(struct pg_session), .step = pg_step, .close = pg_close};
     return health__sessions_open(io, spec, &protocol);
 }
 

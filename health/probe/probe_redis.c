@@ -49,8 +49,8 @@ static void redis_close(struct health_session *s)
 
 static void *redis_open_prober(struct health_io *io, const struct health_spec *spec)
 {
-    static const struct health_protocol protocol = {sizeof(struct redis_session), redis_step,
-                                                    redis_close};
+    static const struct health_protocol protocol = {
+        .session_bytes = sizeof(struct redis_session), .step = redis_step, .close = redis_close};
     return health__sessions_open(io, spec, &protocol);
 }
 

@@ -466,7 +466,7 @@ static void abandon(struct slot *slot)
     all->silent_since_ms = all->silent_since_ms ? all->silent_since_ms : now;
     slot->probe = NULL;
     slot->ends_ms = now + SESSION_MS;
-    if (all->spec->kind == GTM_MONITOR_MYSQL && !slot->session->logged_in) {
+    if (all->protocol->must_finish_login && !slot->session->logged_in) {
         slot->ends_ms =
             now + (int64_t)health_connect_patience_ms((uint64_t)(now - all->silent_since_ms));
         /* A probe that has waited for its slot may end just after the kernel has connected. */

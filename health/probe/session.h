@@ -51,6 +51,7 @@ struct health_protocol {
     short (*step)(struct health_session *session);
     /* Closes the socket, if there is one, and frees what the kind holds. */
     void (*close)(struct health_session *session);
+    bool must_finish_login; /* the server counts an unfinished one against this host */
 };
 
 /* Sets the outcome, unless the session has one. Returns 0, for a step to return. */
