@@ -289,6 +289,33 @@ static bool has_address(const struct dns__build *b, const struct dns__bnode *nod
     return find_type(b, node, DNS_TYPE_A) != NULL || find_type(b, node, DNS_TYPE_AAAA) != NULL;
 }
 
+/* What the labels before the zone's name look like. */
+enum prefix { PREFIX_LABEL, PREFIX_NAME, PREFIX_ADDRESS };
+
+static enum prefix prefix_of(const struct dns__build *b, const uint8_t *target)
+{
+    size_t end = dns_name_len(target) - b->origin_len, labels = 0;
+    bool digits = true;
+
+    for (size_t at = 0; at < end; at += target[at] + 1u, labels++)
+        for (size_t i = 1; i <= target[at]; i++)
+            digits &= target[at + i] >= '0' && target[at + i] <= '9';
+    return digits && labels == 4 ? PREFIX_ADDRESS : labels > 1 ? PREFIX_NAME : PREFIX_LABEL;
+}
+
+static const char *server_advice(const struct dns__build *b, const struct dns__bnode *node,
+                                 const uint8_t *server)
+{
+    enum prefix prefix = prefix_of(b, server);
+    bool needs_glue = dns_name_under(server, node->name);
+
+    if (prefix == PREFIX_ADDRESS)
+        return ": write a host name, not an address";
+    if (prefix == PREFIX_NAME && (!needs_glue || dns_name_equal(node->name, b->origin)))
+        return ": add one, or is a final dot missing?";
+    return needs_glue ? ": it cannot be reached without glue" : "";
+}
+
 static void check_servers(struct dns__build *b, const struct dns__bnode *node)
 {
     char text[DNS_NAME_TEXT_MAX];
@@ -300,12 +327,9 @@ static void check_servers(struct dns__build *b, const struct dns__bnode *node)
         if (server != DNS__NONE && (b->nodes[server].flags & DNS_NODE_CNAME) != 0)
             dns__build_say(b, GTM_SEV_WARNING, r, "name server %s is a CNAME (RFC 2181 10.3)",
                            dns_name_text(r->rdata, text));
-        else if (server == DNS__NONE || !has_address(b, &b->nodes[server])) {
-            bool needed = dns_name_under(r->rdata, node->name);
+        else if (server == DNS__NONE || !has_address(b, &b->nodes[server]))
             dns__build_say(b, GTM_SEV_WARNING, r, "name server %s has no address in this zone%s",
-                           dns_name_text(r->rdata, text),
-                           needed ? ": it cannot be reached without glue" : "");
-        }
+                           dns_name_text(r->rdata, text), server_advice(b, node, r->rdata));
     }
 }
 
@@ -355,9 +379,10 @@ static void check_targets(struct dns__build *b, const struct dns__bnode *node)
         if (target == NULL || target[0] == 0 || !dns_name_under(target, b->origin) ||
             target_node(b, target) != DNS__NONE || told_elsewhere(b, target))
             continue;
-        dns__build_say(b, GTM_SEV_WARNING, r,
-                       "%s leads to %s, which is not in this zone: is a final dot missing?",
-                       kind->name, dns_name_text(target, text));
+        dns__build_say(b, GTM_SEV_WARNING, r, "%s leads to %s, which is not in this zone: %s",
+                       kind->name, dns_name_text(target, text),
+                       prefix_of(b, target) == PREFIX_ADDRESS ? "write a host name, not an address"
+                                                              : "is a final dot missing?");
     }
 }
 

@@ -71,6 +71,15 @@ static void missing_targets_are_told(void **state)
         {TOP "@ MX 10 mail.example.com\n", true,
          "5:1 warning: MX leads to mail.example.com.example.com., which is not in this zone: is a "
          "final dot missing?"},
+        {TOP "@ MX 10 192.0.2.1\n", true,
+         "5:1 warning: MX leads to 192.0.2.1.example.com., which is not in this zone: write a host "
+         "name"},
+        {TOP "@ NS 192.0.2.1\n", true,
+         "5:1 warning: name server 192.0.2.1.example.com. has no address in this zone: write a "
+         "host name"},
+        {TOP "@ NS ns.example.net\n", true,
+         "5:1 warning: name server ns.example.net.example.com. has no address in this zone: add "
+         "one, or is a final dot missing?"},
         {TOP "_sip._tcp SRV 1 2 3 sip.example.com\n", true, "5:1 warning: SRV leads to sip."},
         {TOP "ftp CNAME www\n", true, "5:1 warning: CNAME leads to www.example.com., which"},
         {TOP "1 PTR host.example.net\n", true, "5:1 warning: PTR leads to host.example.net."},
