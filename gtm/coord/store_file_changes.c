@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LARGE_BYTES   (1u << 20) /* a smaller store is written whole in about a millisecond */
+#define LARGE_BYTES   (256u << 10) /* a smaller store is written whole in about two milliseconds */
 #define CHANGES_BYTES GTM_STORE_VALUE_MAX
 #define FIRST_KEY     "changes"
 
