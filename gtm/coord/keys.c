@@ -98,9 +98,8 @@ bool gtm_key_is_kept(const char *key)
 
 bool gtm_key_can_wait(const char *key)
 {
-    static const char *const prefixes[] = {"ahead/",          "capacity/allocation/",
-                                           "capacity/check/", "capacity/mix/",
-                                           "fleet/",          "transfer/"};
+    static const char *const prefixes[] = {"ahead/", "capacity/allocation/", "capacity/mix/",
+                                           "fleet/"};
     for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
         if (strncmp(key, prefixes[i], strlen(prefixes[i])) == 0)
             return true;

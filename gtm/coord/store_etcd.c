@@ -15,8 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SAVE_MS           2000
-#define SAVE_BYTES_PER_MS 2000 /* a large copy is saved less often, since it is written whole */
+#define SAVE_MS    2000
+#define SAVE_BYTES (4u << 20) /* for each SAVE_MS, since the copy is written whole */
 /* While more than this comes in that time, a copy would be old before it is on disk, and take the
  * processor from a storm of verdicts: saving is put off, but only so many times. */
 #define STORM_BYTES (1u << 20)
@@ -109,14 +109,15 @@ static void save_now(struct etcd__store *store)
 static void on_save(void *arg)
 {
     struct etcd__store *store = arg;
-    bool storm = store->came_bytes > STORM_BYTES && store->put_off < PUT_OFF_MAX;
-    store->put_off = storm ? store->put_off + 1 : 0;
+    bool storm = store->came_bytes > STORM_BYTES;
+    bool early = (store->put_off + 1) * (size_t)SAVE_BYTES < store->mirror.bytes;
+    bool waits = (storm || early) && store->put_off < PUT_OFF_MAX;
+    store->put_off = waits ? store->put_off + 1 : 0;
     store->came_bytes = 0;
     store->known.heard_ms = etcd__heard_ms(store);
-    if (!storm)
+    if (!waits)
         save(store);
-    uint64_t paced_ms = store->mirror.bytes / SAVE_BYTES_PER_MS;
-    gtm_timer_start(store->save_timer, paced_ms > SAVE_MS ? paced_ms : SAVE_MS);
+    gtm_timer_start(store->save_timer, SAVE_MS);
 }
 
 /* --- reading --- */

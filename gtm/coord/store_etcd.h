@@ -3,8 +3,8 @@
  * The store of a node with an `etcd:` section: a copy in memory of what lies under "/gtm/v1/" in
  * etcd (from GTM_STORE_MIRROR_FROM on), which a watch keeps up to date, a whole transaction at a
  * time; commits are guarded etcd transactions. The copy is saved in data_dir (checksummed, replaced
- * atomically, by a thread of its own, every two seconds, in a storm every ten), so that a restart
- * without etcd begins with the last one. What cannot be saved is tried again until it can
+ * atomically, by a thread of its own, every two to ten seconds, by size and load), so that a
+ * restart without etcd begins with the last one. What cannot be saved is tried again until it can
  * (`unsaved`).
  *
  * What it refuses, with a reason for people (REFUSED; the copy stays as it is, commits fail with

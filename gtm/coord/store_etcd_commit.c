@@ -313,14 +313,14 @@ static void enqueue(struct etcd__store *store, struct etcd__txn *txn)
     store->queued_bytes += txn->commit->bytes;
 }
 
-static struct etcd__txn *dequeue(struct etcd__store *store)
+static struct etcd__txn *dequeue(struct etcd__store *store, struct etcd__txn **at)
 {
-    struct etcd__txn *txn = store->queue;
-    store->queue = txn->next;
-    if (!store->queue)
-        store->queue_last = &store->queue;
+    struct etcd__txn *txn = *at;
+    *at = txn->next;
+    if (!txn->next)
+        store->queue_last = at;
     if (store->queue_urgent_end == &txn->next)
-        store->queue_urgent_end = &store->queue;
+        store->queue_urgent_end = at;
     store->queued--;
     store->queued_bytes -= txn->commit->bytes;
     gtm_invariant((store->queued == 0) == (store->queue == NULL), "commits that wait are counted");
@@ -333,7 +333,7 @@ static void start_some(struct etcd__store *store)
         struct etcd__txn *txn = store->queue;
         if (blocked(store, txn->commit) || !take_slot(txn))
             return;
-        dequeue(store);
+        dequeue(store, &store->queue);
         txn->next = store->flight;
         store->flight = txn;
         mark(txn, true);
@@ -365,11 +365,14 @@ static struct etcd__txn *take_late(struct etcd__store *store, uint64_t now)
 {
     if (store->paused)
         return NULL;
-    struct etcd__txn *txn = store->queue;
+    struct etcd__txn **at = &store->queue;
     bool refused = store->link == GTM_STORE_REFUSED;
-    if (!txn || (!refused && now < txn->late_ms))
+    if (*at && !refused && now < (*at)->late_ms)
+        at = store->queue_urgent_end; /* those that were overtaken are older */
+    if (!*at || (!refused && now < (*at)->late_ms))
         return NULL;
-    too_late(dequeue(store));
+    struct etcd__txn *txn = dequeue(store, at);
+    too_late(txn);
     return txn;
 }
 
@@ -517,7 +520,7 @@ void etcd__commits_stop(struct etcd__store *store)
         finish(txn);
     }
     while (store->queue) {
-        struct etcd__txn *txn = dequeue(store);
+        struct etcd__txn *txn = dequeue(store, &store->queue);
         gtm_error_set(&txn->commit->err, GTM_ESTATE, "the store is closed; nothing was changed");
         finish(txn);
     }

@@ -228,6 +228,24 @@ static void a_failover_does_not_wait_for_reports(void **state)
     assert_int_equal(reports.calls, queued);
 }
 
+static void a_commit_that_is_overtaken_still_ends_in_time(void **state)
+{
+    struct outcome report = {0};
+    struct gtm_store_change changes[] = {put("fleet/web/eu", "{}", GTM_STORE_ANY),
+                                         put("group/orders/own", "{}", GTM_STORE_ANY)};
+    close_store();
+    fake.code = ETCDC_E_NO_LEADER;
+    assert_int_equal(open_store(), 0);
+    assert_int_equal(gtm_store_commit(store, &changes[0], 1, done, &report), GTM_OK);
+    for (int i = 0; i < 40 && !report.calls; i++) {
+        run(250);
+        assert_int_equal(gtm_store_commit(store, &changes[1], 1, NULL, NULL), GTM_OK);
+    }
+    int code = report.code;
+    close_store();
+    assert_int_equal(code, GTM_EUNREACHABLE);
+}
+
 static void no_commit_overtakes_one_that_has_its_key(void **state)
 {
     struct outcome outcomes[3] = {0};
@@ -484,6 +502,7 @@ int main(void)
         OPEN_TEST(unanswered_questions_end),
         OPEN_TEST(order_is_kept_for_a_key),
         OPEN_TEST(a_failover_does_not_wait_for_reports),
+        OPEN_TEST(a_commit_that_is_overtaken_still_ends_in_time),
         OPEN_TEST(no_commit_overtakes_one_that_has_its_key),
         OPEN_TEST(a_slot_used_before_is_learned),
         OPEN_TEST(failures_are_worded),
