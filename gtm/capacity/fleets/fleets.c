@@ -17,6 +17,7 @@
 
 #define TURN_GAP_MS  50   /* health changes come in bursts */
 #define TURN_REST    9    /* times as long as a turn took, since each visits every site */
+#define REST_MAX_MS  500  /* a loss waits for the next turn */
 #define TURN_REPORTS 32   /* and one more for each fleet */
 #define RETRY_MS     3000 /* after which a write that failed is made again */
 
@@ -406,7 +407,8 @@ static void on_turn(void *arg)
     fleets__poll_commands(fleets);
     if (serves)
         run_leader(fleets, fleets->turned_ms);
-    fleets->rest_ms = TURN_REST * (gtm_thread_cpu_ns() - began_ns) / 1000000;
+    uint64_t rest_ms = TURN_REST * (gtm_thread_cpu_ns() - began_ns) / 1000000;
+    fleets->rest_ms = rest_ms < REST_MAX_MS ? rest_ms : REST_MAX_MS;
 }
 
 void fleets__schedule_turn(struct gtm_fleets *fleets, uint64_t delay_ms)

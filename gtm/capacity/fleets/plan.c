@@ -158,19 +158,24 @@ static void on_job_done(void *arg)
     struct fleets__job *job = arg;
     struct gtm_fleets *fleets = job->fleets;
     uint64_t began_ns = gtm_thread_cpu_ns();
-    if (fleets)
-        fleets->job = NULL;
-    if (fleets && job->rc)
+    if (!fleets) {
+        job_free(job);
+        return;
+    }
+    bool leads = fleets->intent == fleets->host->now->intent && gtm_fleets_is_leader(fleets) &&
+                 fleets->host->serves(fleets->host->ctx);
+    fleets->job = NULL;
+    if (job->rc)
         gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: minimum replicas stay as they are");
-    else if (fleets && fleets->intent == fleets->host->now->intent &&
-             gtm_fleets_is_leader(fleets) && fleets->host->serves(fleets->host->ctx))
-        for (size_t f = 0; f < job->count; f++)
-            if (job->part_of[f])
-                fleets__allocate(&fleets->all[f], job->plans[f], job->part_of[f]->fit,
-                                 job->part_of[f]->conf.survive != GTM_SURVIVE_NONE);
-    if (fleets && fleets->plan_ms) /* about a tenth of a core at most */
+    for (size_t f = 0; leads && !job->rc && f < job->count; f++)
+        if (job->part_of[f])
+            fleets__allocate(&fleets->all[f], job->plans[f], job->part_of[f]->fit,
+                             job->part_of[f]->conf.survive != GTM_SURVIVE_NONE);
+    if (fleets->plan_ms) /* about a tenth of a core at most */
         fleets->plan_ms += 9 * (job->took_ms + (gtm_thread_cpu_ns() - began_ns) / 1000000);
-    if (fleets && (!fleets->plan_ms || fleets->cursor))
+    if (leads && !job->rc && fleets->cursor)
+        fleets__plan(fleets);
+    else if (!fleets->plan_ms || fleets->cursor)
         gtm_fleets_look(fleets);
     job_free(job);
 }
