@@ -142,9 +142,7 @@ def test_a_short_stall_ends_no_session(group, old, ways):
 @pytest.mark.parametrize("agent", ["alive", "hung"])
 def test_the_loss_of_etcd_stops_nothing(group, old, ways, agent):
     del ways["/primary"]
-    for member in group.etcd.members:
-        member.signal(signal.SIGSTOP)
-    with frozen(old.agent) if agent == "hung" else contextlib.nullcontext():
+    with frozen(*group.etcd.members, *([old.agent] if agent == "hung" else [])):
         lasts(8, lambda: all(way() for way in ways.values()), "every way stays open")
 
 
