@@ -14,6 +14,7 @@ from group_servers import AS_OWNER, ENV, HBA, PG_BIN, WAL_SEGMENT_MB, as_owner, 
 from group_world import refused
 from harness import wait_for
 from lengths import long
+from other_pytest import run_with
 
 OFF = ("replication", "maintenance", GROUP, "off", "--yes", "--timeout", "120s")
 
@@ -58,6 +59,10 @@ def pg_upgrade(host, programs):
 
 @pytest.mark.parametrize("version", [None, pytest.param("postgresql-18", marks=long)])
 def test_the_writers_name_stays_and_the_upgraded_group_fails_over(version, monkeypatch):
+    if version and PG_BIN != tool_bin("postgresql-16"):
+        # The system's server may have a later patch release than the new one: 18.6 cannot restore what 15.20 notes of each column.
+        run_with("postgresql-16", "replication/test_groups_upgrade.py", version)
+        return
     monkeypatch.setitem(ENV, "PGDATA", "/old/folder")  # as pg_ctl and units export it
     programs = tool_bin(version) if version else PG_BIN
     with gtm_group(settings="archive_mode = on\narchive_command = 'test ! -e ../archive-is-away'") as group:
