@@ -17,6 +17,7 @@
 #define COPY_PAUSE_S   15u    /* doubles with each copy */
 #define COPY_DOUBLINGS 13u
 #define FORGIVEN_S     (3u * 86400)
+#define EARLIER_WORKER 3030u /* MySQL's error of a worker that stops because another has failed */
 
 static uint64_t wall_s(void)
 {
@@ -378,11 +379,17 @@ static bool lacks_changes(const struct ms *ms)
 }
 
 /* That needs no comparison, which a standby that has stopped could not take part in. A duplicate
- * key is left to an operator, since only this standby may have that row. */
-static bool applier_misses_data(const struct ms_status *s)
+ * key is left to an operator, since only this standby may have that row. The error comes and goes
+ * while the agent restarts the applier, so it counts until the applier has moved on. */
+static bool applier_misses_data(struct ms_watch *w, const struct ms_status *s)
 {
-    unsigned error = s->errant ? 0 : s->stream.applier_errno;
-    return error == ER_BAD_DB_ERROR || error == ER_NO_SUCH_TABLE || error == ER_KEY_NOT_FOUND;
+    unsigned error = s->stream.applier_errno;
+    bool stands = s->position.timeline == w->missed_at.timeline &&
+                  s->position.lsn == w->missed_at.lsn && (!error || error == EARLIER_WORKER);
+    bool misses = !s->errant && (error == ER_BAD_DB_ERROR || error == ER_NO_SUCH_TABLE ||
+                                 error == ER_KEY_NOT_FOUND || (stands && w->missed_at.timeline));
+    w->missed_at = misses ? s->position : (struct repl_position){0};
+    return misses;
 }
 
 /* Somebody who bypasses the log again and again gets fewer and fewer copies. */
@@ -410,7 +417,7 @@ void ms_watch_standby(struct ms *ms, struct repl_database *db)
     if (!ms->mariadb && follows && gtm_boot_ms() - w->asked_ms > RETRY_MS &&
         ms_digest_has_more(ms->digest, call->timeline, &ms->status.executed))
         take_purged_gtids(ms, call->primary);
-    bool differs = lacks_changes(ms) || ms->saved.has_extra || applier_misses_data(&ms->status);
+    bool differs = applier_misses_data(w, &ms->status) || lacks_changes(ms) || ms->saved.has_extra;
     db->wants_copy = ms_has_lasted(&w->lacks_ms, differs, QUIET_MS) && !ms_copy_may_discard(ms) &&
                      !ms_accepts(ms, REPL_DEFECT_INCOMPLETE) && wall_s() >= next_copy_s(ms);
 }

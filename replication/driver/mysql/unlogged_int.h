@@ -76,6 +76,7 @@ struct ms_watch {
     uint64_t due_ms, trusted_ms; /* for the next one; for the next that is thorough */
 
     /* A standby */
+    struct repl_position missed_at; /* where its applier has missed data; timeline 0: nowhere */
     uint64_t asked_ms, lacks_ms, extra_ms;
 };
 
