@@ -60,7 +60,7 @@ void gtm__say_work(uint64_t bytes)
 void gtm__ask(void *child, const char *question, double asked)
 {
     struct gtm__child *c = child;
-    struct gtm_said said;
+    struct gtm_said said = {0};
     (void)asked;
     if (c->broken || gtm_map_get(c->asked, question) || gtm_map_put(c->asked, question, c, NULL))
         return;
