@@ -37,8 +37,12 @@ static void hide(struct pass *p, size_t len)
     p->in += len;
 }
 
+/* The word is not empty. This is asked at every place of a text, and most fail at the first byte.
+ */
 static size_t begins(const char *text, const char *word)
 {
+    if ((text[0] | ' ') != (word[0] | ' '))
+        return 0;
     size_t len = strlen(word);
     return strncasecmp(text, word, len) == 0 ? len : 0;
 }
