@@ -69,8 +69,9 @@ static bool match_from(const struct gtm_cron *cron, int way, int64_t *clock)
                 return true;
             }
         }
-        n += skip + !skip;
-        day += (int64_t)way * (skip + !skip);
+        int step = skip ? skip : 1; /* a matching day may have no minute left */
+        n += step;
+        day += (int64_t)way * step;
         minute = way > 0 ? 0 : 1439;
     }
     return false;
