@@ -51,7 +51,7 @@ struct gtm_said {
     char text[120]; /* "192.0.2.1, 192.0.2.2 (TTL 30)", "NXDOMAIN" */
 };
 /* Chance falls alike for the same question. GTM_EPARSE: it is none; GTM_ECORRUPT: there is no
- * reply, or one that cannot be read; GTM_ENOMEM. Without ret, it takes a fifth of the time. */
+ * reply, or one that cannot be read; GTM_ENOMEM. Without ret, it only checks the reply. */
 int gtm_view_ask(struct dns_view *view, const char *question, struct gtm_said *ret) GTM_MUST_CHECK;
 /* Adds "name", "type" and "client" for people; nothing when it is no question. */
 void gtm_question_add(struct gtm_json *object, const char *question);
