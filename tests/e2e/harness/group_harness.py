@@ -408,6 +408,14 @@ class Group:
         self.revive()
         return self.wait_whole()
 
+    def heal_without_data(self, host):
+        """Kills the host, deletes its data, and heals. Its last report may still be fresh, so only its server shows that it has a copy."""
+        host.kill_host()
+        shutil.rmtree(host.data)
+        self.revive()
+        wait_for(lambda: host.value("SELECT 1"), f"{host} runs again", WHOLE_S, every_s=0.2)
+        return self.wait_whole()
+
     def mend(self):
         """Before a test: what the last one has left PARKED by failing is resumed. If the group does not become whole even so, the
         tests that follow fail at once."""

@@ -109,9 +109,7 @@ def test_a_stall_is_no_failover_and_the_voters_come_back(group, writer):
 
 def test_an_empty_folder_and_an_operator_get_a_copy(group, writer):
     first, second = group.standbys()
-    first.kill_host()
-    shutil.rmtree(first.data)
-    group.heal()
+    group.heal_without_data(first)
     pid = second.pid()
     rebuild(group, second)
     wait_for(lambda: second.pid() not in (pid, None), "it runs on its copy", 120)

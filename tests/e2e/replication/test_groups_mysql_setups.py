@@ -37,9 +37,7 @@ def test_the_owners_tls_stays_on_every_stream_and_copy(flavour):
                                "MASTER_SSL_VERIFY_SERVER_CERT = 1")
         group.found()
         group.run("switchover", "--to", second.name)
-        third.kill_host()
-        shutil.rmtree(third.data)
-        assert group.heal() is second
+        assert group.heal_without_data(third) is second
         for host in (first, third):
             stream = host.replica()
             assert (stream["Master_SSL_Verify_Server_Cert"], stream["Master_SSL_CA_File"], stream["Master_SSL_Cert"]) == ("Yes", certs.ca, cert)

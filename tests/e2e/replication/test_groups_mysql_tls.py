@@ -102,9 +102,7 @@ def test_a_new_copy_comes_from_a_verified_server_and_has_a_certificate_of_its_ow
             restart(group)
         primary = wait_verified(group)
         empty = group.standbys()[0]
-        empty.kill_host()
-        shutil.rmtree(empty.data)
-        assert group.heal() is primary
+        assert group.heal_without_data(empty) is primary
         group.run_until_done("switchover", "--to", empty.name)
         assert wait_verified(group) is empty
         empty.agent.stop()
