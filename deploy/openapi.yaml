@@ -1995,6 +1995,7 @@ components:
         lost_rows: {oneOf: [{$ref: "#/components/schemas/LostRows"}, {type: "null"}], description: "the most urgent set of lost rows that the member keeps. The rows themselves are only on its host"}
         maintenance: {type: boolean}
         rebuilt: {type: boolean, description: the member's agent has made a copy since the last rebuild was requested}
+        last_rebuild: {type: integer, description: "the database cluster's count of requested rebuilds at the member's last copy"}
         process: {type: [integer, "null"], description: a number that changes with each start of the member's server}
         stopping: {type: [boolean, "null"], description: "its host shuts down, systemd stops its unit, or it is about to be restarted"}
         needs_restart: {type: [string, "null"], description: "why: a replaced program, or a changed setting"}
@@ -2574,6 +2575,7 @@ components:
         epoch: {type: integer}
         dry_run: {type: boolean}
         means: {type: string}
+        rebuild: {type: integer, description: "counts the requested rebuilds. This one is done when the member's last_rebuild reaches it"}
         voters_stay: {type: boolean, description: "members in maintenance stay synchronous standbys, because too few others are left"}
     FleetCost:
       type: object

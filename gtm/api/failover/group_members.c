@@ -53,6 +53,7 @@ static void describe_change(struct call *c, const struct repl_view *view,
     gtm_json_add_i64(item, "epoch", view->own->epoch);
     gtm_json_add_bool(item, "dry_run", c->order.dry_run);
     gtm_json_add_str(item, "means", change->text);
+    gtm_json_add_i64(item, "rebuild", change->own.rebuilds);
     gtm_json_add_bool(item, "voters_stay",
                       repl_quorum_of(view->spec, view->own->member, ~in_maintenance).voters &
                           in_maintenance);

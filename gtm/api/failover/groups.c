@@ -124,6 +124,7 @@ static void add_flags(struct gtm_json *one, const struct repl_view *view, int m)
     gtm_json_add_bool(one, "rebuilt",
                       view->own->rebuilds && view->reports[m] &&
                           view->reports[m]->rebuilds == view->own->rebuilds);
+    gtm_json_add_i64(one, "last_rebuild", view->reports[m] ? view->reports[m]->rebuilds : 0);
     gtm_json_add_bool_if(one, "braked", now && now->db.writer && !repl_traits(view->spec)->managed,
                          now && now->db.braked);
     gtm_json_add_bool_if(one, "guarded", now, now && now->guarded != REPL_KEEP);

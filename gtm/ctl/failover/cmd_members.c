@@ -22,6 +22,7 @@ struct member_change {
     const char *member; /* NULL = all */
     const char *folder; /* of the rows to dismiss */
     bool voters_stay;   /* it stays a voter, since too few others are left */
+    int64_t rebuild;    /* the number of the requested rebuild */
 };
 
 static bool flag(const struct gtm_json *object, const char *key)
@@ -79,6 +80,13 @@ static bool is_protected(const struct gtm_json *group)
            (flag(group, "lossless") || ctl_has(group, "mode", "asynchronous"));
 }
 
+/* `rebuilt` alone would not do: it ends as soon as another member's rebuild begins. */
+static bool is_rebuild_cancelled(const struct member_change *change, const struct gtm_json *m)
+{
+    return change->kind == REBUILD && !flag(m, "rebuilding") &&
+           gtm_json_i64(m, "last_rebuild", 0) < change->rebuild;
+}
+
 /* Returns CTL_OK when the change is complete, CTL_RUNNING with the reason in `waits`, or
  * CTL_CONFLICT if somebody has cancelled it. */
 static int check_progress(const struct member_change *change, const struct gtm_json *group,
@@ -103,7 +111,7 @@ static int check_progress(const struct member_change *change, const struct gtm_j
             continue;
         if ((change->kind != REMOVE && change->kind != DISMISS &&
              flag(m, "maintenance") != (change->kind == MAINTENANCE_ON)) ||
-            (change->kind == REBUILD && !flag(m, "rebuilding") && !flag(m, "rebuilt")))
+            is_rebuild_cancelled(change, m))
             return CTL_CONFLICT;
         const char *text = why_waiting(change, group, m);
         rc = text != NULL || rc == CTL_RUNNING ? CTL_RUNNING : CTL_OK;
@@ -246,6 +254,7 @@ static int run_change(struct ctl *ctl, struct member_change *change)
         if (rc == CTL_OK)
             rc = send_request(ctl, change, gtm_json_get(dry, "item"), &root);
         change->voters_stay = flag(gtm_json_get(root, "item"), "voters_stay");
+        change->rebuild = gtm_json_i64(gtm_json_get(root, "item"), "rebuild", 0);
         if (rc == CTL_OK)
             rc = ctl->no_wait ? ctl_print(ctl, root, print_request) : follow_change(ctl, change);
     }
