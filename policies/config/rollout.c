@@ -228,6 +228,31 @@ static bool fails(struct policy_rollout *r, const struct policy_rollout_world *w
     return r->state == POLICY_ROLLOUT_BACK;
 }
 
+static void drop_part(struct policy_rollout *r, size_t at)
+{
+    r->parts_count--;
+    memmove(&r->parts[at], &r->parts[at + 1], (r->parts_count - at) * sizeof(r->parts[0]));
+}
+
+/* A canary that is lost before its turn has never served the revision, so it says nothing about it.
+ * Returns whether a canary of a later step is left. */
+static bool keep_later_canaries(struct policy_rollout *r, const struct policy_rollout_world *world)
+{
+    bool left = false;
+    for (size_t i = r->parts_count; i-- > 0;) {
+        const struct policy_rollout_part *part = &r->parts[i];
+        const struct policy_rollout_server *server = server_of(world, part);
+        if (part->from <= r->state || part->from == POLICY_ROLLOUT_PASSED)
+            continue;
+        if (server && server->started_ms == part->started_ms &&
+            server->silent_ms < POLICY_ROLLOUT_ASK_MS)
+            left = true;
+        else
+            drop_part(r, i);
+    }
+    return left;
+}
+
 /* Drops a canary that has given up for a fault of its own. Parts stand in the order of their
  * fitness, so the next one takes the place of the first. False: it has not given up so. */
 static bool replace(struct policy_rollout *r, const struct policy_rollout_world *world, size_t at)
@@ -242,8 +267,7 @@ static bool replace(struct policy_rollout *r, const struct policy_rollout_world 
                                  canary->report.refusal);
         return true;
     }
-    r->parts_count--;
-    memmove(&r->parts[at], &r->parts[at + 1], (r->parts_count - at) * sizeof(gone));
+    drop_part(r, at);
     const struct policy_rollout_server *next = server_of(world, &r->parts[0]);
     if (at == 0)
         r->parts[0].from = gone.from;
@@ -306,10 +330,8 @@ static void tell(struct policy_rollout *r, const struct sum *sum)
 static bool watch(struct policy_rollout *r, const struct policy_rollout_world *world)
 {
     struct sum sum = {0};
-    bool more = false;
     for (size_t i = 0; i < r->parts_count; i++) {
         const struct policy_rollout_part *part = &r->parts[i];
-        more = more || (part->from > r->state && part->from != POLICY_ROLLOUT_PASSED);
         if (part->from > r->state)
             continue;
         if (replace(r, world, i) || fails(r, world, part))
@@ -327,7 +349,7 @@ static bool watch(struct policy_rollout *r, const struct policy_rollout_world *w
     if (sum.done < sum.canaries)
         return false;
     tell(r, &sum);
-    r->state = more ? POLICY_ROLLOUT_REGION : POLICY_ROLLOUT_PASSED;
+    r->state = keep_later_canaries(r, world) ? POLICY_ROLLOUT_REGION : POLICY_ROLLOUT_PASSED;
     return true;
 }
 

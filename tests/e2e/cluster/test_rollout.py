@@ -312,8 +312,9 @@ def test_it_goes_on_when_the_leader_dies_who_took_the_apply(c):
     leader = c.wait_leader()
     ran = apply(c, text(c, "rollout: {wait: 3s}\n"), "--no-wait", node=leader)
     assert ran.code == 0, ran.err
+    wait_for(lambda: rollout(leader)["state"] == "node", "the canaries are chosen, and the leader may be the second")
     leader.kill()
-    assert ended(c.running()[0])["state"] == "passed"
+    assert (found := ended(c.running()[0]))["state"] == "passed", found
     all_answer(c, NEW)
 
 

@@ -97,6 +97,38 @@ static void test_a_canary_with_a_fault_of_its_own_is_replaced(void **state)
     assert_string_equal(rollout.why, "no name server could try it: node b is full");
 }
 
+/* The state after the first step, when the canary of the second has become `later`. */
+static enum policy_rollout_state state_after(struct policy_rollout_server later)
+{
+    struct policy_rollout rollout = {.rev = 2, .sha256 = "x", .conf = {true, true, 2000}};
+    struct policy_rollout_server all[] = {
+        {.name = "a", .region = "A", .able = true, .report.sha256 = "x"},
+        {.name = "b", .region = "A", .able = true, .report.sha256 = "x"},
+        {.name = "c", .region = "B", .able = true, .report.sha256 = "x"},
+        {.name = "d", .region = "B", .able = true, .report.sha256 = "x"}};
+    const struct policy_rollout_world world = {
+        .base_stands = true, .servers = all, .servers_count = 4};
+    assert_true(policy_rollout_step(&rollout, &world));
+    assert_int_equal(policy_rollout_part(&rollout, "b")->from, POLICY_ROLLOUT_REGION);
+    all[0].report.step = POLICY_ROLLOUT_NODE;
+    all[0].report.served_ms = 2000;
+    all[1] = later;
+    assert_true(policy_rollout_step(&rollout, &world));
+    return rollout.state;
+}
+
+static void test_a_canary_that_is_lost_before_its_turn_reverts_nothing(void **state)
+{
+    (void)state;
+    const struct policy_rollout_server alive = {.name = "b"}, gone = {.name = "other"},
+                                       restarted = {.name = "b", .started_ms = 1},
+                                       silent = {.name = "b", .silent_ms = POLICY_ROLLOUT_ASK_MS};
+    assert_int_equal(state_after(alive), POLICY_ROLLOUT_REGION);
+    assert_int_equal(state_after(gone), POLICY_ROLLOUT_PASSED);
+    assert_int_equal(state_after(restarted), POLICY_ROLLOUT_PASSED);
+    assert_int_equal(state_after(silent), POLICY_ROLLOUT_PASSED);
+}
+
 enum ending { RESTARTS, REFUSES, SERVFAILS };
 
 /* The first roll-out fails on c, in region B. Returns the first canary of the next one, for which
@@ -227,6 +259,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_who_is_a_canary),
         cmocka_unit_test(test_a_canary_with_a_fault_of_its_own_is_replaced),
+        cmocka_unit_test(test_a_canary_that_is_lost_before_its_turn_reverts_nothing),
         cmocka_unit_test(test_a_repeated_apply_meets_what_has_caught_it),
         cmocka_unit_test(test_errors_need_evidence),
         cmocka_unit_test(test_what_is_not_the_revisions_doing),
