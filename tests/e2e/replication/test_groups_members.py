@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Members come, go, rest and are rebuilt: when gtmctl returns, it is so."""
 import shutil
+import signal
+import subprocess
 
-from group_harness import GROUP, MANUAL, gtm_group
-from group_world import fixture_group, fixture_writer, long, nothing_changes, refused, shared_world  # noqa: F401
+from group_harness import GROUP, MANUAL, WHOLE_S, gtm_group
+from group_world import fixture_group, fixture_writer, frozen, long, nothing_changes, refused, shared_world  # noqa: F401
+from gtmctl import GTMCTL
 from harness import ZONE
 
 fixture_shared = shared_world(gtm_group)
@@ -43,6 +46,23 @@ def test_a_rebuild_is_a_new_copy(group, writer):
     assert "is rebuilt" in order(group, "rebuild", standby.name)
     assert not mark.exists() and not writer.broken
     assert standby.value("SELECT status FROM pg_stat_wal_receiver") == "streaming"
+
+
+@long
+def test_a_rebuild_is_not_called_cancelled_when_another_has_followed_it(group):
+    first, second = group.standbys()
+    node = group.world.running()[0]
+    words = [GTMCTL, "--socket", node.socket, "replication", "rebuild", GROUP, first.name, "--yes"]
+    with frozen(first.agent):
+        waiting = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        group.wait(lambda g: g["members"][first.name]["rebuilding"], "the rebuild is requested")
+        waiting.send_signal(signal.SIGSTOP)
+    try:
+        group.wait(lambda g: g["members"][first.name]["rebuilt"], "it is rebuilt", deadline_s=WHOLE_S)
+        group.rebuild(second, deadline_s=WHOLE_S)
+    finally:
+        waiting.send_signal(signal.SIGCONT)
+    assert f"{first.name} is rebuilt" in waiting.communicate(timeout=WHOLE_S)[0] and waiting.returncode == 0
 
 
 def test_a_member_goes_and_comes_by_the_file(group, writer, tmp_path):
