@@ -12,6 +12,7 @@
 #define SET_UP_TRIES     5u
 #define MANAGED_TIMES    4u  /* as long, where each inspection is a program or a request */
 #define RETRY_MS         25u /* doubles with each try */
+#define RELAPSE_MS       1000u
 #define DOUBLINGS_MAX    8u
 #define COPY_FACTOR      10u /* times as long for what reads a whole database */
 
@@ -47,7 +48,14 @@ enum repl_action_kind repl__back_off(const struct repl__round *r, enum repl_acti
 {
     struct repl_runtime *runtime = r->runtime;
     enum repl_role role = r->db->role;
-    bool rests = kind == REPL_DO_NOTHING && (role == REPL_STANDBY || role == REPL_PRIMARY);
+    uint64_t since_ms = r->view->now_ms - runtime->tried_ms;
+    uint64_t wait_ms =
+        RETRY_MS << (runtime->tries < DOUBLINGS_MAX ? runtime->tries : DOUBLINGS_MAX);
+    /* A seal that fails starts MySQL's applier again, which then runs for a moment. */
+    bool may_fail_again =
+        runtime->last == REPL_DO_SEAL && runtime->failure[0] && since_ms < RELAPSE_MS;
+    bool rests = kind == REPL_DO_NOTHING && (role == REPL_STANDBY || role == REPL_PRIMARY) &&
+                 !may_fail_again;
     /* A kill that failed while the database was down must not wait once that comes up to write. */
     if (rests || (runtime->last == REPL_DO_KILL && role != runtime->last_role))
         runtime->last = REPL_DO_NOTHING;
@@ -56,11 +64,9 @@ enum repl_action_kind repl__back_off(const struct repl__round *r, enum repl_acti
         return kind;
     if (runtime->failure[0])
         repl__fmt(r->error, "%s: %s", repl_action_names[kind], runtime->failure);
-    uint64_t wait_ms =
-        RETRY_MS << (runtime->tries < DOUBLINGS_MAX ? runtime->tries : DOUBLINGS_MAX);
     if (kind == REPL_DO_REBUILD || (kind == REPL_DO_REWIND && repl_traits(r->view->spec)->in_place))
         wait_ms *= COPY_FACTOR;
-    return r->view->now_ms - runtime->tried_ms < wait_ms ? REPL_DO_NOTHING : kind;
+    return since_ms < wait_ms ? REPL_DO_NOTHING : kind;
 }
 
 /* Only PostgreSQL's other actions are known to work without the set-up. */
