@@ -121,13 +121,14 @@ def test_flush_status_does_not_hide_an_unlogged_write(group):
 @long
 def test_a_standby_whose_applier_misses_a_row_gets_a_copy(group):
     primary, standby = group.primary(), group.standbys()[0]
-    primary.sql("INSERT INTO app.stock (n) VALUES (50)")
+    with connect(primary.address) as application:  # no comparison follows the writes of its account
+        application.cursor().execute("INSERT INTO app.stock (n) VALUES (50)")
     wait_for(lambda: standby.value("SELECT COUNT(*) FROM app.stock WHERE n = 50"), "it has the row")
     mark = primary.value(MARK)
     with frozen(standby.agent):
         standby.force("SET sql_log_bin = 0; " + ("DELETE FROM app.stock WHERE n = 50" if standby.mariadb else
                       "SET GLOBAL super_read_only = OFF; DELETE FROM app.stock WHERE n = 50; SET GLOBAL super_read_only = ON"))
-    with connect(primary.address) as application:  # no comparison follows the writes of its account
+    with connect(primary.address) as application:
         application.cursor().execute("UPDATE app.stock SET amount = 1 WHERE n = 50")
     wait_copied(group, "SELECT amount FROM app.stock WHERE n = 50", 1)
     assert primary.value(MARK) == mark
