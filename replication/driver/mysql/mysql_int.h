@@ -49,9 +49,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MS_ACCOUNT   "gtm_replication"
-#define MS_COPY_LOCK "gtm_copy"   /* held on a MariaDB primary by the member that wants a copy */
-#define MS_ASIDE     ".gtm-aside" /* in the data folder: the host's own files during a copy */
+#define MS_ACCOUNT    "gtm_replication"
+#define MS_COPY_LOCK  "gtm_copy" /* held on a MariaDB primary by the member that wants a copy */
+#define MS_ACK_SCHEMA "information_schema" /* marks a repeated acknowledgement */
+#define MS_ASIDE      ".gtm-aside" /* in the data folder: the host's own files during a copy */
 #define MS_KEPT \
     ".gtm-kept-" /* there too, with a time: old data with changes that nobody else has */
 #define MS_FOREVER    "4294967295"

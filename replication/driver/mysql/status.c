@@ -347,8 +347,9 @@ static bool read_streams(struct ms *ms, struct ms_check *check)
 {
     MYSQL_RES *rows;
     if (!MS_GET(ms, &rows,
-                "SELECT USER, COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE "
-                "'Binlog Dump%%' GROUP BY 1 ORDER BY 1 LIMIT 1000"))
+                "SELECT USER, SUM(NOT DB <=> '" MS_ACK_SCHEMA
+                "') FROM information_schema.PROCESSLIST "
+                "WHERE COMMAND LIKE 'Binlog Dump%%' GROUP BY 1 ORDER BY 1 LIMIT 1000"))
         return false;
     for (size_t i = 0; i < mysql_num_rows(rows); i++) {
         const char *account = ms_cell(rows, i, 0);

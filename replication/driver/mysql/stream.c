@@ -303,7 +303,7 @@ void ms_acknowledge_again(struct ms *ms, const struct repl_database *db)
     memcpy(request + 10, stream->source_file, sizeof(stream->source_file));
     bool dialled = ms_dial_as(ms, &link, stream->user, stream->host, db->upstream, MS_READ_MS);
     ms_set_timeout(ms, MS_READ_MS);
-    if (dialled &&
+    if (dialled && ms_run(ms, &link, NULL, "USE " MS_ACK_SCHEMA) &&
         ms_run(ms, &link, NULL,
                "SET @rpl_semi_sync_slave = 1, @rpl_semi_sync_replica = 1, "
                "@mariadb_slave_capability = 4, @master_binlog_checksum = @@global.binlog_checksum, "

@@ -73,8 +73,7 @@ def test_a_reader_of_the_binary_log_goes_on_after_each_move(group):
                             "--single-transaction", "--databases", "app", "gtm", *(["--gtid", "--master-data"] if primary.mariadb else []))
         reader.tool("mariadb" if primary.mariadb else "mysql", stdin=dump)
         reader.follow(primary)
-        # While commits are slow, the stream by which an agent repeats an acknowledgement may be named first.
-        wait_for(lambda: "copier" in wait_finding(group, primary, "other_standbys")["found"], "the reader is named", every_s=0.2)
+        assert "copier" in wait_finding(group, primary, "other_standbys")["found"]
         for move in ("switchover", "failover"):
             old = group.wait_whole()
             reader.sql("STOP REPLICA")
