@@ -189,7 +189,7 @@ void etcdc__eject(struct etcdc *client, size_t endpoint, int code, const char *t
         return;
     struct etcdc__endpoint *e = &client->endpoints[endpoint];
     uint64_t now_ns = gtm_mono_ns(client->clock);
-    snprintf(e->error, sizeof(e->error), "%s: %s", etcdc_text(code), text);
+    snprintf(e->error, sizeof(e->error), "%s%s%s", etcdc_text(code), *text ? ": " : "", text);
     if (e->greeted == ETCDC__KNOWN)
         e->greeted = ETCDC__UNKNOWN;
     if (code == ETCDC_E_TIMEOUT)
