@@ -7,14 +7,15 @@ address   one of a load balancer's two addresses dies: until no node answers wit
 balancer  both die: until every node answers with the other region
 outage    no resolver answers for --minutes, and each node is restarted meanwhile: wrong answers
 
-The web servers are threads of this program. If it stalls for longer than a health check waits, gtm is right to remove them. So the
-outage counts the answers after such a stall apart.
+The web servers are threads of this program, and slow on an overloaded machine. When they take longer than a health check waits, gtm
+is right to remove them. So a client of its own asks them too, and the outage counts the answers after its timeouts apart.
 
 The further names have a TTL of 60 s and two addresses each, which are checked once a minute. The measured name has a TTL of 5 s.
 """
 import contextlib
 import random
 import secrets
+import socket
 import threading
 import time
 
@@ -24,7 +25,7 @@ import far
 TTL_S, FILLER_TTL_S = 5, 60
 APEX, US, EU = "example.com", "lb-us.example.net", "lb-eu.example.net"
 BARS_S = {"changed": TTL_S + 2, "address": 1, "balancer": 1}
-STALL_S, RECOVERY_S = 1.5, 10  # the longest stall that changes no answer; for the addresses to return after a longer one
+STALL_S, RECOVERY_S = 0.8, 20  # a health check's timeout; for the addresses to return after a stall
 
 
 def configuration(count):
@@ -60,19 +61,24 @@ def until_recovered(c, *addresses):
 
 
 class Stalls(threading.Thread):
-    """Notices when this process does not run."""
+    """Notices when the web servers do not answer a new connection in time. It runs in their namespace."""
 
-    def __init__(self):
+    def __init__(self, servers):
         super().__init__(daemon=True)
-        self.ran, self.ended, self.stop = time.monotonic(), float("-inf"), threading.Event()
+        self.servers, self.stop = servers, threading.Event()
+        self.answered, self.ended = time.monotonic(), float("-inf")
 
     def run(self):
         while not self.stop.wait(0.1):
+            for server in self.servers:
+                with contextlib.suppress(OSError), socket.create_connection((server.addr, server.port), 60) as con:
+                    con.sendall(b"GET / HTTP/1.1\r\n\r\n")
+                    con.recv(100)
             now = time.monotonic()
-            self.ended, self.ran = now if now - self.ran > STALL_S else self.ended, now
+            self.ended, self.answered = now if now - self.answered > STALL_S else self.ended, now
 
     def recent(self):
-        return time.monotonic() - self.ran > STALL_S or time.monotonic() - self.ended < RECOVERY_S
+        return time.monotonic() - self.answered > STALL_S or time.monotonic() - self.ended < RECOVERY_S
 
 
 def one_round(c, records, servers, spare, chance):
@@ -94,12 +100,14 @@ def one_round(c, records, servers, spare, chance):
     return times
 
 
-def outage(c, resolvers, right, seconds):
+def outage(c, resolvers, servers, seconds):
     """The answers that were asked for, the wrong ones, and those that differ after a stall of the servers. A node is not asked while it restarts."""
+    from netns_harness import in_netns  # pylint: disable=import-outside-toplevel
+    right, stalls = sorted(server.addr for server in servers), Stalls(servers)
+    in_netns(c.place.wan.names[servers[0].region], stalls.start)
     for names in resolvers:
         names.trouble = "silent"
     began, waiting, asked, wrong, stalled = time.monotonic(), list(c.nodes), 0, 0, 0
-    (stalls := Stalls()).start()
     while (passed := time.monotonic() - began) < seconds or waiting:
         if waiting and passed > seconds * (4 - len(waiting)) / 4:
             node = waiting.pop()
@@ -170,7 +178,7 @@ def run(options, report, scratch, net):  # pylint: disable=unused-argument
         until(c, servers[0].addr, servers[1].addr)
         rounds = [one_round(c, resolvers[0].records, servers, spare, chance) for _ in range(options.failover_rounds)]
         memory_mb = max(common.status_kb(node.process.pid, "VmRSS") for node in c.nodes) / 1000
-        asked, wrong, stalled = outage(c, resolvers, sorted(server.addr for server in servers[:2]), options.minutes * 60)
+        asked, wrong, stalled = outage(c, resolvers, servers[:2], options.minutes * 60)
     rows = []
     for event, bar_s in BARS_S.items():
         spread = common.spread([times[event] for times in rounds])
