@@ -14,10 +14,11 @@ VARIABLES = {"postgres": ("GTM_PG_BIN", ""), "etcd": ("GTM_ETCD_BIN", ""), "valk
 
 
 def run_file(path, *options, **env):
-    """Runs a file below tests/e2e in its long form."""
-    done = subprocess.run([sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", ROOT / "tests" / "e2e" / path, *options],
+    """Runs a file below tests/e2e in its long form, up to the first failure: the later ones would hide it."""
+    done = subprocess.run([sys.executable, "-m", "pytest", "-qx", "-rN", "-p", "no:cacheprovider", ROOT / "tests" / "e2e" / path, *options],
                           env={**os.environ, "GTM_TESTS_LONG": "1", **env}, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout[-20000:]
+    if done.returncode:
+        pytest.fail(done.stdout, pytrace=False)
     if " passed" not in done.stdout.splitlines()[-1]:
         pytest.skip(f"every case of {path} was skipped")
 
