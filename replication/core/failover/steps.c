@@ -152,6 +152,14 @@ static int awaits_replay(const struct repl__turn *t, const struct gtm_operation 
     return another ? REPL_NOBODY : repl__replay_to_await(t->view, own, ready);
 }
 
+/* Patroni restarts the old primary as a standby, and its server does not answer meanwhile. */
+static bool is_being_restarted(const struct repl__turn *t, uint64_t waited_ms)
+{
+    const struct repl_report *old = repl_fresh_report(t->view, t->change->own.member);
+    return old && old->db.role == REPL_STARTING &&
+           waited_ms < repl_traits(t->view->spec)->self_repair_ms;
+}
+
 static enum gtm_check_result evaluate_seal(const struct repl__turn *t,
                                            const struct gtm_operation *op,
                                            struct gtm_step_check *check)
@@ -192,6 +200,8 @@ static enum gtm_check_result evaluate_seal(const struct repl__turn *t,
     for (int m = 0; m < t->view->spec->members_count; m++)
         if ((present & repl_bit(m)) && !t->view->reports[m]->trouble[0])
             working |= repl_bit(m);
+    if (repl__is_switchover(op) && is_being_restarted(t, check->waited_ms))
+        working |= repl_bit(t->change->own.member);
     bool coming = repl__can_seal(t->view, working);
     bool all = !(working & ~proof.sealed & ~repl_bit(t->change->own.member));
     /* Its lease runs out meanwhile, but a loss is taken only when nothing better is to come. */

@@ -7,6 +7,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -336,6 +337,24 @@ static void a_planned_move_outlasts_a_look_that_fails_at_a_managed_primary(void 
     }
 }
 
+static void a_switchover_waits_while_patroni_restarts_the_old_primary(void **state)
+{
+    spec.driver = REPL_PATRONI;
+    hand_over();
+    world.op_heard_ms -= 11000;
+    assert_true(decide() && own.state == REPL_SEALING);
+    seal(B);
+    seal(C);
+    reports[A].epoch = own.epoch;
+    reports[A].state = REPL_SEALING;
+    reports[A].db = (struct repl_database){.role = REPL_STARTING, .upstream = REPL_NOBODY};
+    snprintf(reports[A].trouble, sizeof(reports[A].trouble), "its leader does not answer");
+    world.op_heard_ms = NOW_MS - 30000;
+    assert_false(decide());
+    world.op_heard_ms = NOW_MS - 61000;
+    assert_true(decide() && op.state == GTM_OPERATION_PARKED);
+}
+
 static void a_primary_that_ends_in_a_planned_move_is_failed_over(void **state)
 {
     hand_over();
@@ -463,6 +482,7 @@ int main(void)
                                setup),
         cmocka_unit_test_setup(a_planned_move_outlasts_a_look_that_fails_at_a_managed_primary,
                                setup),
+        cmocka_unit_test_setup(a_switchover_waits_while_patroni_restarts_the_old_primary, setup),
         cmocka_unit_test_setup(a_primary_that_ends_in_a_planned_move_is_failed_over, setup),
         cmocka_unit_test_setup(the_target_of_a_hand_over_is_promoted_without_a_seal, setup),
         cmocka_unit_test_setup(
