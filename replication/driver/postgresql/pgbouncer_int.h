@@ -182,7 +182,8 @@ bool pgb_is_relay(const char *entry);
 const char *pgb_relay_pool(const struct bouncer *b, const char *relay);
 
 /* Returns true at a moment at which a reload cannot crash pgbouncer, and false if none comes soon.
- * With `urgent` it ends the logins that are in the way, and only the console's failure is false. */
+ * With `urgent` it ends the logins that are in the way, and only the console's failure is false.
+ * One risk is left: a server that clients wait for agrees to TLS just before the reload. */
 bool pgb_await_handshakes(const struct pgb_config *config, struct bouncer *b, bool urgent);
 
 /* --- pgbouncer_limits.c: the proxy's share of each member's connections --- */

@@ -177,12 +177,17 @@ unsigned pgb_warm_pools(struct pgb_warmers *all, const struct bouncer *b, const 
 }
 
 /* SHOW SERVERS names the key exchange once the handshake is over, but not for every curve. */
-static bool may_be_in_handshake(const PGresult *servers, int row, uint64_t waited_ms)
+static bool awaits_key_exchange(const PGresult *servers, int row)
 {
-    const char *tls = pg_text(servers, row, "tls");
     return pg_same(pg_text(servers, row, "state"), "new") &&
            !pg_same(pg_text(servers, row, "addr"), "unix") &&
-           (*tls ? !strstr(tls, "DH=") : waited_ms < NEARBY_MS);
+           !strstr(pg_text(servers, row, "tls"), "DH=");
+}
+
+static bool may_be_in_handshake(const PGresult *servers, int row, uint64_t waited_ms)
+{
+    return awaits_key_exchange(servers, row) &&
+           (*pg_text(servers, row, "tls") || waited_ms < NEARBY_MS);
 }
 
 static bool serves_clients(const struct pgb_config *c, const char *entry)
@@ -192,6 +197,19 @@ static bool serves_clients(const struct pgb_config *c, const char *entry)
            (pg_begins(kind, "w.extra") ||
             pg_same(kind + 1,
                     pgb_pool_name("", c->spec, *kind == 'w' ? c->route.writer : c->reader).s));
+}
+
+/* A distant server may agree to TLS at any moment, but needs two round trips for a new attempt. */
+static bool restart_idle_logins(const struct pgb_config *c, struct bouncer *b,
+                                const PGresult *servers)
+{
+    bool ok = true;
+    for (int row = 0; ok && row < PQntuples(servers); row++) {
+        const char *entry = pg_text(servers, row, "database");
+        if (awaits_key_exchange(servers, row) && !serves_clients(c, entry))
+            ok = pgb_exec(b, pg_path("RECONNECT \"%s\"", entry).s);
+    }
+    return ok;
 }
 
 /* A reload frees the TLS settings that a handshake with a server reads at its end. */
@@ -207,11 +225,12 @@ bool pgb_await_handshakes(const struct pgb_config *c, struct bouncer *b, bool ur
             const char *entry = pg_text(servers, row, "database");
             if (!may_be_in_handshake(servers, row, waited_ms))
                 continue;
-            if (urgent && waited_ms >= (serves_clients(c, entry) ? URGENT_MS : NEARBY_MS))
-                ok = pgb_exec(b, pg_path("RECONNECT \"%s\"", entry).s);
-            else
+            if (!urgent || waited_ms < (serves_clients(c, entry) ? URGENT_MS : NEARBY_MS))
                 busy = true;
+            else if (serves_clients(c, entry))
+                ok = pgb_exec(b, pg_path("RECONNECT \"%s\"", entry).s);
         }
+        ok = ok && (busy || restart_idle_logins(c, b, servers));
         PQclear(servers);
         if (!ok || !busy || (!urgent && waited_ms >= QUIET_MS))
             return ok && !busy;

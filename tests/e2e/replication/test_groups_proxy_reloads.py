@@ -19,10 +19,11 @@ SSL_REQUEST = bytes.fromhex("0000000804d2162f")
 
 @contextlib.contextmanager
 def distant_stand_in(host):
-    """Takes the host's place, needs 300 ms for each TLS handshake, and lets nobody in. Yields the list of finished handshakes."""
+    """Takes the host's place, needs 150 ms to agree to TLS and 300 ms for the handshake, and lets nobody in.
+    Yields the list of finished handshakes."""
     def greet(peer):
         with contextlib.suppress(OSError), peer:
-            if peer.recv(8) == SSL_REQUEST and peer.send(b"S") and not ended.wait(0.3):
+            if peer.recv(8) == SSL_REQUEST and not ended.wait(0.15) and peer.send(b"S") and not ended.wait(0.3):
                 with context.wrap_socket(peer, server_side=True) as secure:
                     finished.append(secure.recv(200))
 
