@@ -199,14 +199,25 @@ static bool serves_clients(const struct pgb_config *c, const char *entry)
                     pgb_pool_name("", c->spec, *kind == 'w' ? c->route.writer : c->reader).s));
 }
 
-/* A distant server may agree to TLS at any moment, but needs two round trips for a new attempt. */
+static bool has_connections(const PGresult *servers, const char *entry)
+{
+    for (int row = 0; row < PQntuples(servers); row++)
+        if (pg_same(pg_text(servers, row, "database"), entry) &&
+            !pg_same(pg_text(servers, row, "state"), "new"))
+            return true;
+    return false;
+}
+
+/* A distant server may agree to TLS at any moment, but needs two round trips for a new attempt.
+ * RECONNECT also empties the pool, which is worth it only for a handshake that has begun. */
 static bool restart_idle_logins(const struct pgb_config *c, struct bouncer *b,
                                 const PGresult *servers)
 {
     bool ok = true;
     for (int row = 0; ok && row < PQntuples(servers); row++) {
         const char *entry = pg_text(servers, row, "database");
-        if (awaits_key_exchange(servers, row) && !serves_clients(c, entry))
+        if (awaits_key_exchange(servers, row) && !serves_clients(c, entry) &&
+            (*pg_text(servers, row, "tls") || !has_connections(servers, entry)))
             ok = pgb_exec(b, pg_path("RECONNECT \"%s\"", entry).s);
     }
     return ok;
