@@ -83,8 +83,8 @@ static bool is_protected(const struct gtm_json *group)
 /* `rebuilt` alone would not do: it ends as soon as another member's rebuild begins. */
 static bool is_rebuild_cancelled(const struct member_change *change, const struct gtm_json *m)
 {
-    return change->kind == REBUILD && !flag(m, "rebuilding") &&
-           gtm_json_i64(m, "last_rebuild", 0) < change->rebuild;
+    return change->kind == REBUILD && !flag(m, "rebuilding") && !flag(m, "rebuilt") &&
+           gtm_json_i64(m, "last_rebuild", -1) < change->rebuild;
 }
 
 /* Returns CTL_OK when the change is complete, CTL_RUNNING with the reason in `waits`, or
