@@ -25,7 +25,8 @@ import far
 TTL_S, FILLER_TTL_S = 5, 60
 APEX, US, EU = "example.com", "lb-us.example.net", "lb-eu.example.net"
 BARS_S = {"changed": TTL_S + 2, "address": 1, "balancer": 1}
-STALL_S, RECOVERY_S = 0.8, 20  # a health check's timeout; for the addresses to return after a stall
+TIMEOUT_S = 0.8  # of a health check
+STALL_S, RECOVERY_S = 1.5, 10  # the longest stall that changes no answer; for the addresses to return after a longer one
 
 
 def configuration(count):
@@ -61,24 +62,25 @@ def until_recovered(c, *addresses):
 
 
 class Stalls(threading.Thread):
-    """Notices when the web servers do not answer a new connection in time. It runs in their namespace."""
+    """Notices when a web server has answered no new connection in time for STALL_S. It runs in the server's namespace."""
 
-    def __init__(self, servers):
+    def __init__(self, server):
         super().__init__(daemon=True)
-        self.servers, self.stop = servers, threading.Event()
-        self.answered, self.ended = time.monotonic(), float("-inf")
+        self.server, self.stop = server, threading.Event()
+        self.in_time, self.stalled = time.monotonic(), float("-inf")
 
     def run(self):
         while not self.stop.wait(0.1):
-            for server in self.servers:
-                with contextlib.suppress(OSError), socket.create_connection((server.addr, server.port), 60) as con:
-                    con.sendall(b"GET / HTTP/1.1\r\n\r\n")
-                    con.recv(100)
+            began = time.monotonic()
+            with contextlib.suppress(OSError), socket.create_connection((self.server.addr, self.server.port), 60) as con:
+                con.sendall(b"GET / HTTP/1.1\r\n\r\n")
+                con.recv(100)
             now = time.monotonic()
-            self.ended, self.answered = now if now - self.answered > STALL_S else self.ended, now
+            self.stalled = now if now - self.in_time > STALL_S else self.stalled
+            self.in_time = now if now - began < TIMEOUT_S else self.in_time
 
     def recent(self):
-        return time.monotonic() - self.answered > STALL_S or time.monotonic() - self.ended < RECOVERY_S
+        return time.monotonic() - self.in_time > STALL_S or time.monotonic() - self.stalled < RECOVERY_S
 
 
 def one_round(c, records, servers, spare, chance):
@@ -103,8 +105,9 @@ def one_round(c, records, servers, spare, chance):
 def outage(c, resolvers, servers, seconds):
     """The answers that were asked for, the wrong ones, and those that differ after a stall of the servers. A node is not asked while it restarts."""
     from netns_harness import in_netns  # pylint: disable=import-outside-toplevel
-    right, stalls = sorted(server.addr for server in servers), Stalls(servers)
-    in_netns(c.place.wan.names[servers[0].region], stalls.start)
+    right, stalls = sorted(server.addr for server in servers), [Stalls(server) for server in servers]
+    for each in stalls:
+        in_netns(c.place.wan.names[each.server.region], each.start)
     for names in resolvers:
         names.trouble = "silent"
     began, waiting, asked, wrong, stalled = time.monotonic(), list(c.nodes), 0, 0, 0
@@ -116,14 +119,15 @@ def outage(c, resolvers, servers, seconds):
         for node in c.nodes:
             asked += 1
             got = answer(node, timeout_s=10)  # on a busy machine, a late answer is not a wrong one
-            if got != right and stalls.recent():
+            if got != right and any(each.recent() for each in stalls):
                 stalled += 1
             elif got != right:
                 wrong += 1
                 down = node.metrics()['gtm_resolved_addresses{state="down"}']
                 common.say(f"after {passed:.1f} s, the node in {node.region} answered {got}; {down:g} addresses fail their health checks")
         time.sleep(0.2)
-    stalls.stop.set()
+    for each in stalls:
+        each.stop.set()
     return asked, wrong, stalled
 
 
