@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define LATE_MS 1500u /* a canary reports at least once a second */
+
 const struct policy_rollout_part *policy_rollout_part(const struct policy_rollout *rollout,
                                                       const char *node)
 {
@@ -234,21 +236,42 @@ static void drop_part(struct policy_rollout *r, size_t at)
     memmove(&r->parts[at], &r->parts[at + 1], (r->parts_count - at) * sizeof(r->parts[0]));
 }
 
-/* A canary that is lost before its turn has never served the revision, so it says nothing about it.
+static bool has_later_step(const struct policy_rollout *r, const struct policy_rollout_part *part)
+{
+    return part->from > r->state && part->from != POLICY_ROLLOUT_PASSED;
+}
+
+static bool is_lost(const struct policy_rollout_world *world,
+                    const struct policy_rollout_part *part)
+{
+    const struct policy_rollout_server *server = server_of(world, part);
+    return !server || server->started_ms != part->started_ms ||
+           (server->silent_ms >= POLICY_ROLLOUT_SILENT_MS &&
+            world->step_ms >= POLICY_ROLLOUT_SILENT_MS);
+}
+
+/* Once its step has begun, a canary's death is blamed on the revision. */
+static bool awaits_later_canary(const struct policy_rollout *r,
+                                const struct policy_rollout_world *world)
+{
+    for (const struct policy_rollout_part *part = r->parts; part < r->parts + r->parts_count;
+         part++)
+        if (has_later_step(r, part) && !is_lost(world, part) &&
+            server_of(world, part)->silent_ms >= LATE_MS)
+            return world->step_ms < (uint64_t)r->conf.wait_ms + POLICY_ROLLOUT_LOAD_MS;
+    return false;
+}
+
+/* A canary that is lost before its step has never served the revision, so it says nothing about it.
  * Returns whether a canary of a later step is left. */
 static bool keep_later_canaries(struct policy_rollout *r, const struct policy_rollout_world *world)
 {
     bool left = false;
     for (size_t i = r->parts_count; i-- > 0;) {
-        const struct policy_rollout_part *part = &r->parts[i];
-        const struct policy_rollout_server *server = server_of(world, part);
-        if (part->from <= r->state || part->from == POLICY_ROLLOUT_PASSED)
-            continue;
-        if (server && server->started_ms == part->started_ms &&
-            server->silent_ms < POLICY_ROLLOUT_ASK_MS)
-            left = true;
-        else
+        if (has_later_step(r, &r->parts[i]) && is_lost(world, &r->parts[i]))
             drop_part(r, i);
+        else
+            left |= has_later_step(r, &r->parts[i]);
     }
     return left;
 }
@@ -346,7 +369,7 @@ static bool watch(struct policy_rollout *r, const struct policy_rollout_world *w
         policy_rollout_take_back(r, "its record in etcd names no canary node");
         return true;
     }
-    if (sum.done < sum.canaries)
+    if (sum.done < sum.canaries || awaits_later_canary(r, world))
         return false;
     tell(r, &sum);
     r->state = keep_later_canaries(r, world) ? POLICY_ROLLOUT_REGION : POLICY_ROLLOUT_PASSED;

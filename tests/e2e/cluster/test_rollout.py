@@ -310,7 +310,7 @@ def test_a_revision_that_makes_answers_slow_is_taken_back(c):
 @long
 def test_it_goes_on_when_the_leader_dies_who_took_the_apply(c):
     leader = c.wait_leader()
-    ran = apply(c, text(c, "rollout: {wait: 3s}\n"), "--no-wait", node=leader)
+    ran = apply(c, text(c, "rollout: {wait: 6s}\n"), "--no-wait", node=leader)
     assert ran.code == 0, ran.err
     wait_for(lambda: rollout(leader)["state"] == "node", "the canaries are chosen, and the leader may be the second")
     leader.kill()

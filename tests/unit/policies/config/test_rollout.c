@@ -98,7 +98,7 @@ static void test_a_canary_with_a_fault_of_its_own_is_replaced(void **state)
 }
 
 /* The state after the first step, when the canary of the second has become `later`. */
-static enum policy_rollout_state state_after(struct policy_rollout_server later)
+static enum policy_rollout_state state_after(struct policy_rollout_server later, uint64_t step_ms)
 {
     struct policy_rollout rollout = {.rev = 2, .sha256 = "x", .conf = {true, true, 2000}};
     struct policy_rollout_server all[] = {
@@ -107,13 +107,13 @@ static enum policy_rollout_state state_after(struct policy_rollout_server later)
         {.name = "c", .region = "B", .able = true, .report.sha256 = "x"},
         {.name = "d", .region = "B", .able = true, .report.sha256 = "x"}};
     const struct policy_rollout_world world = {
-        .base_stands = true, .servers = all, .servers_count = 4};
+        .base_stands = true, .step_ms = step_ms, .servers = all, .servers_count = 4};
     assert_true(policy_rollout_step(&rollout, &world));
     assert_int_equal(policy_rollout_part(&rollout, "b")->from, POLICY_ROLLOUT_REGION);
     all[0].report.step = POLICY_ROLLOUT_NODE;
     all[0].report.served_ms = 2000;
     all[1] = later;
-    assert_true(policy_rollout_step(&rollout, &world));
+    policy_rollout_step(&rollout, &world);
     return rollout.state;
 }
 
@@ -122,11 +122,13 @@ static void test_a_canary_that_is_lost_before_its_turn_reverts_nothing(void **st
     (void)state;
     const struct policy_rollout_server alive = {.name = "b"}, gone = {.name = "other"},
                                        restarted = {.name = "b", .started_ms = 1},
-                                       silent = {.name = "b", .silent_ms = POLICY_ROLLOUT_ASK_MS};
-    assert_int_equal(state_after(alive), POLICY_ROLLOUT_REGION);
-    assert_int_equal(state_after(gone), POLICY_ROLLOUT_PASSED);
-    assert_int_equal(state_after(restarted), POLICY_ROLLOUT_PASSED);
-    assert_int_equal(state_after(silent), POLICY_ROLLOUT_PASSED);
+                                       silent = {.name = "b",
+                                                 .silent_ms = POLICY_ROLLOUT_SILENT_MS};
+    assert_int_equal(state_after(alive, 2000), POLICY_ROLLOUT_REGION);
+    assert_int_equal(state_after(gone, 2000), POLICY_ROLLOUT_PASSED);
+    assert_int_equal(state_after(restarted, 2000), POLICY_ROLLOUT_PASSED);
+    assert_int_equal(state_after(silent, POLICY_ROLLOUT_SILENT_MS), POLICY_ROLLOUT_PASSED);
+    assert_int_equal(state_after(silent, 0), POLICY_ROLLOUT_NODE); /* etcd has only just returned */
 }
 
 enum ending { RESTARTS, REFUSES, SERVFAILS };
