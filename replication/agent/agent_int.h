@@ -128,7 +128,9 @@ struct agent__member {
     bool has_rival;    /* another agent was seen reporting for it */
     uint64_t began_ms, inspected_ms; /* start of the job; end of the last inspection */
     uint64_t due_ms;                 /* when the next is due, during a sample */
-    uint64_t dated_ms;               /* when the last one counts as made */
+    /* By the boot-time clock, since what it has seen also ages while the machine sleeps: the start
+     * of the job, and when the last inspection counts as made. */
+    uint64_t began_boot_ms, dated_boot_ms;
     int64_t spec_revision, own_revision, sync_revision; /* of the last decision */
     char logged_error[REPL_TEXT_BYTES];                 /* the error that was logged last */
     struct gtm_log_limit log_limit;

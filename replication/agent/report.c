@@ -58,7 +58,7 @@ static bool compose_report(const struct agent__member *m, const struct repl_view
     enum repl_action_kind kind = m->busy ? m->job.action.kind : REPL_DO_NOTHING;
     uint64_t busy_ms = m->busy ? view->now_ms - m->began_ms : 0;
     *ret = m->reporter.latest;
-    uint64_t age_ms = view->now_ms - m->dated_ms;
+    uint64_t age_ms = view->boot_ms - m->dated_boot_ms;
     if (view->now_ms - m->inspected_ms >= HUNG_MS)
         ret->db.streaming = false;
     repl_clocks_report(&m->runtime.clocks, view, ret);

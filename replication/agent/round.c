@@ -232,6 +232,7 @@ static void start_job(struct agent__member *m, const struct repl_group *group, i
     atomic_store(&job->percent, 0);
     m->spec_revision = group->spec_revision;
     m->began_ms = group->view.now_ms;
+    m->began_boot_ms = group->view.boot_ms;
     m->busy = true;
     gtm_timer_stop(m->timer);
     agent__worker_run(m->worker);
@@ -377,7 +378,7 @@ static void on_inspected(struct agent__member *m)
     }
     agent__note_operation(m->agent, m->config->group, view->own, m->operation);
     m->inspected_ms = view->now_ms;
-    m->dated_ms = repl_inspection_time_ms(&m->job.db, m->began_ms, view->now_ms);
+    m->dated_boot_ms = repl_inspection_time_ms(&m->job.db, m->began_boot_ms, view->boot_ms);
     m->hang.server = m->job.findings.server;
     agent__latency_inspected(m);
     if (m->job.findings.tls.known)

@@ -206,6 +206,7 @@ const struct scenario grant_scenarios[] = {
     SCENARIO(schedule_only_its_own_word),
     SCENARIO(schedule_back_before_promotion),
     SCENARIO(schedule_lost_and_unheard),
+    SCENARIO(schedule_dies_while_its_host_sleeps),
     SCENARIO(schedule_silent_target),
 };
 const int grant_scenarios_count = LENGTH(grant_scenarios);

@@ -160,6 +160,17 @@ void schedule_lost_and_unheard(void)
         sim_fail(STAYS_LOST, "the primary is dead, and the store no longer says the same of it");
 }
 
+/* The agent wakes with what it saw before, and its monotonic clock has stood still. */
+void schedule_dies_while_its_host_sleeps(void)
+{
+    found_with_defaults((struct shape){.acks = 1, .manual = true});
+    fault(F_HOST_PAUSED, A, 14000);
+    sim_run(8000);
+    EXPECT(says_lost(sim.head->own));
+    suffer(F_DATABASE_BROKEN, A);
+    sim_run(9000);
+}
+
 bool is_handing(void)
 {
     return sim.head->own->state == REPL_HANDING;

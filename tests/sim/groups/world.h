@@ -476,6 +476,7 @@ void schedule_late_votes(void);
 void schedule_only_its_own_word(void);
 void schedule_back_before_promotion(void);
 void schedule_lost_and_unheard(void);
+void schedule_dies_while_its_host_sleeps(void);
 void schedule_silent_target(void);
 
 /* mutants.c: each is the core's function, but for what sim.mutant does to it. */
