@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A fresh Debian that runs systemd, and a reader at a terminal who has only what was installed."""
 import contextlib
+import fcntl
 import os
 import pathlib
 import shlex
@@ -46,11 +47,14 @@ def build_from_git(folder, commit, target, *options):
 def of_the_release(release, folder):
     """Its packages; made once."""
     kept = CACHE / f"release-{release}"
-    if not kept.exists():
-        build = build_from_git(folder, release, "all", "-DCMAKE_C_FLAGS=" + run(ROOT / "tests/support/releases/c-flags").strip())
-        run("cpack", "-B", "packages", cwd=build)
-        shutil.copytree(build / "packages", f"{kept}.new", ignore=shutil.ignore_patterns("_CPack*"), dirs_exist_ok=True)
-        os.rename(f"{kept}.new", kept)
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(f"{kept}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not kept.exists():
+            build = build_from_git(folder, release, "all", "-DCMAKE_C_FLAGS=" + run(ROOT / "tests/support/releases/c-flags").strip())
+            run("cpack", "-B", "packages", cwd=build)
+            shutil.copytree(build / "packages", f"{kept}.new", ignore=shutil.ignore_patterns("_CPack*"), dirs_exist_ok=True)
+            os.rename(f"{kept}.new", kept)
     return kept
 
 
