@@ -32,6 +32,7 @@ class Cluster(Regions):
     def __init__(self, folder):
         super().__init__(folder)
         self.chance, self.spares, self.machine, self.app = random.Random(SEED), list(SPARES), {region: region for region in REGIONS}, None
+        self.unfinished = None  # a task that has failed, after which each other one would only wait for its deadline
 
     def rows(self, *words):
         status, said = self.type(f"gtmctl {' '.join(words)} -o json 2>/dev/null")
@@ -43,12 +44,12 @@ class Cluster(Regions):
     def primary(self):
         return next(region for region in self.machine if any(db["primary"] for db in self.host(region)["databases"]))
 
-    def twice(self, line, code=0):
+    def twice(self, line, fails_with=None):
         """What the killed command has started on a host may still run, and keeps a second one out for a moment."""
         self.type(f"timeout --signal KILL {self.chance.uniform(1, 15):.1f} {line} --yes </dev/null")
         status, said = until(lambda: "another setup command" not in (ran := self.type(f"{line} --yes"))[1] and ran, "the first run has ended")
         print(f"$ {line}\n{said}", flush=True)
-        assert status == code, said
+        assert status == int(fails_with is not None and fails_with in " ".join(said.split())), said
         return said
 
     def edit(self, change):
@@ -143,8 +144,10 @@ def add_and_retire_a_region(bed, _):
     bed.must("gtmctl switchover run orders --to pg-sa-east --yes")
     bed.await_health()
     bed.must(f"ssh {bed.address(new)} 'sudo apt install -y haproxy && sudo gtmctl db proxy orders --yes'")
-    said = " ".join(bed.twice("gtmctl region retire sa-east -d shop", code=1).split())  # its standby still streams
+    said = " ".join(bed.twice("gtmctl region retire sa-east -d shop", fails_with="still gets the changes").split())
     del bed.machine["sa-east"]
+    # The former primary streams only if its agent has restarted it before the removal ended that agent.
+    assert ("still gets the changes" in said) == (f"|{bed.address(new)}|" in (streams := bed.streams())), streams
     bed.edit(lambda text: re.sub(r".*sa-east.*\n", "", text))
     bed.systems[new].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' 'gtm-*proxy*'")
     forget = re.search(r"gtmctl problems --acknowledge \S+", said)[0]
@@ -197,8 +200,11 @@ def fixture_originals():
 @contextlib.contextmanager
 def measured(bed, what):
     began, first = time.monotonic(), len(bed.app.lookups)
+    assert not bed.unfinished, f"{bed.unfinished} has failed: see that one"
+    bed.unfinished = what
     yield
     bed.await_health()
+    bed.unfinished = None
     bed.app.goes_on()
     bed.app.report(f"{what} ({time.monotonic() - began:.0f} s)", began)
     assert None not in bed.app.lookups[first:]
