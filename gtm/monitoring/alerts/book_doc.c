@@ -170,6 +170,9 @@ static bool merge_alert(struct alert_book *book, const struct gtm_json *one, int
     if (gtm_codec_read(one, alert_fields, &theirs, NULL, NULL) != GTM_OK || !is_id(theirs.id) ||
         !theirs.since_ms || !theirs.name[0])
         return false;
+    /* Otherwise it would be later than itself, and news at every merge. */
+    if (theirs.ended_ms && theirs.ended_ms < theirs.since_ms)
+        theirs.ended_ms = theirs.since_ms;
     struct alert *a = alert_find(book, theirs.id);
     int later = a ? compare_times(a, &theirs) : 1;
     int64_t news_ms = theirs.ended_ms ? theirs.ended_ms : whole ? theirs.changed_ms : now_ms;
