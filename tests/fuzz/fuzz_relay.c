@@ -126,8 +126,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const uint8_t *divider = memmem(data, size, DIVIDER, strlen(DIVIDER));
     size_t asked = divider ? (size_t)(divider - data) : size, hidden = 0;
     size_t from = divider ? asked + strlen(DIVIDER) : size, to = from;
-    /* libpq would reserve the gigabytes that a cut message announces. */
-    for (size_t len; (len = message_bytes(data + to, size - to));)
+    /* libpq would reserve the gigabytes that a cut message announces. And it leaks its own result
+     * at a ParameterDescription ('t'), which no server sends unasked. */
+    for (size_t len; (len = message_bytes(data + to, size - to)) && data[to] != 't';)
         to += len;
     struct pg_tool tool = {.pid = idle_child(), .fd = -1, .output_ms = pg_now_ms()};
     struct pg_relay relay = {.is_visible = shows, .ctx = &hidden, .quiet_ms = 5000};
