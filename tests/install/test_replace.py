@@ -109,7 +109,8 @@ def replace(bed, region, dead):
         bed.bring_back(before)
         until(lambda: "status=2" in bed.systems[before].sh("systemctl status gtmd", check=False), "the removed node has ended")
     bed.await_health()
-    until(lambda: bed.systems[before].sh("systemctl is-active gtm-etcd", check=False) == "inactive\n", "the removed member stays down")
+    if not dead:  # the other members refuse a revoked certificate, so a member that was away never hears of its removal
+        until(lambda: bed.systems[before].sh("systemctl is-active gtm-etcd", check=False) == "inactive\n", "the removed member stays down")
     bed.systems[before].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' nginx")
 
 
