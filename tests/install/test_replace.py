@@ -93,6 +93,11 @@ class Cluster(Regions):
         return group.get("health") == "up" and group["settled"] and len(group["voters"]) == len(self.machine) - 1 and not group["operation"]
 
 
+def has_stored(bed, machine, text):
+    """Whether the files of that machine's etcd hold the text."""
+    return bed.systems[machine].sh(f"cd /var/lib/gtm-etcd/; grep -rlF {text} . || [ $? = 1 ]") != ""
+
+
 def replace(bed, region, dead):
     old, before, new = bed.host(region), bed.machine[region], bed.provision()
     if dead:
@@ -109,7 +114,9 @@ def replace(bed, region, dead):
         bed.bring_back(before)
         until(lambda: "status=2" in bed.systems[before].sh("systemctl status gtmd", check=False), "the removed node has ended")
     bed.await_health()
-    if not dead:  # the other members refuse a revoked certificate, so a member that was away never hears of its removal
+    if dead:  # the other members refuse a revoked certificate, so a member that was away never hears of its removal
+        assert has_stored(bed, new, member) and not has_stored(bed, before, member)
+    else:
         until(lambda: bed.systems[before].sh("systemctl is-active gtm-etcd", check=False) == "inactive\n", "the removed member stays down")
     bed.systems[before].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' nginx")
 
