@@ -73,21 +73,28 @@ static void update_site_states(const struct gtm_facts *facts, struct policy_serv
     }
 }
 
-/* A service without any source of figures changes only with the health status, and when demands
- * that an earlier configuration has measured expire. */
-static void update_demands(struct gtm_capacity *c, const struct gtm_facts *facts)
+static bool has_changed(const struct gtm_capacity *c, const struct policy_service *s)
+{
+    for (size_t i = 0; i < s->sites_count; i++)
+        if (gtm_state_pool_published(c->opts.state, s->sites[i].pool) >= c->published)
+            return true;
+    return false;
+}
+
+/* Without new figures, a service changes only with its health status, and when demands that an
+ * earlier configuration has measured expire. */
+static void update_demands(struct gtm_capacity *c, const struct gtm_facts *facts, bool new_figures)
 {
     struct policy_survey *survey = c->table.survey;
     uint64_t now_ms = gtm_mono_ms(c->host->clock) + 1;
     struct policy_rebalance rebalance;
-    bool all = c->published != gtm_state_published(c->opts.state) + 1 ||
-               now_ms - c->all_updated_ms >= QUIET_MS;
+    bool all = now_ms - c->all_updated_ms >= QUIET_MS;
     if (all)
         c->all_updated_ms = now_ms;
     for (size_t n = 0; n < survey->all->count; n++) {
-        if (!all && !c->table.has_figures[n])
-            continue;
         struct policy_service *s = &survey->all->services[n];
+        if (!all && !(new_figures && c->table.has_figures[n]) && !has_changed(c, s))
+            continue;
         struct policy_site_state *state = c->table.states + (s->sites - survey->all->sites);
         update_site_states(facts, s);
         for (size_t i = 0; i < s->sites_count; i++)
@@ -248,7 +255,7 @@ static void on_second(void *self)
         update_cohorts(c, picture);
         c->cohorts_ms = now_ms;
     }
-    update_demands(c, facts);
+    update_demands(c, facts, true);
     start_survey(c);
 }
 
@@ -258,7 +265,7 @@ const struct policy_survey *gtm_capacity_now(struct gtm_capacity *c)
     if (!facts || !gtm_intent_surveyed(facts->intent))
         return NULL;
     if (c->published != gtm_state_published(c->opts.state) + 1)
-        update_demands(c, facts);
+        update_demands(c, facts, false);
     return c->table.survey;
 }
 

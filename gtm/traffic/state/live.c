@@ -80,11 +80,13 @@ void gtm_state__publish(struct gtm_state *state)
     if (state->opts.published)
         state->opts.published(state->opts.ctx, &now->touched);
     int64_t wall = gtm_wall_ms(state->clock);
-    for (size_t i = 0; i < now->touched.count; i++)
+    state->published++;
+    for (size_t i = 0; i < now->touched.count; i++) {
         gtm_facts_update_pool(now->facts, now->touched.pools[i], wall);
+        now->published[now->touched.pools[i]] = state->published;
+    }
     gtm_facts_update_regions(now->facts, wall);
     gtm_touched_clear(&now->touched);
-    state->published++;
     gtm_state__tell_regions(state);
     gtm_state__tell_pretended(state);
 }
@@ -275,6 +277,11 @@ const struct gtm_facts *gtm_state_facts(const struct gtm_state *state)
 uint64_t gtm_state_published(const struct gtm_state *state)
 {
     return state->published;
+}
+
+uint64_t gtm_state_pool_published(const struct gtm_state *state, size_t pool)
+{
+    return state->now->published[pool];
 }
 
 uint64_t gtm_state_changes(const struct gtm_state *state)

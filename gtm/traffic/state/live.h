@@ -127,6 +127,8 @@ const char *gtm_state_unsaved(const struct gtm_state *state, int64_t *ret_since_
 uint64_t gtm_state_changes(const struct gtm_state *state);
 /* How often anything of any pool was published since the start. */
 uint64_t gtm_state_published(const struct gtm_state *state);
+/* That count just after the last change of a pool of gtm_state_facts; 0 if it has had none. */
+uint64_t gtm_state_pool_published(const struct gtm_state *state, size_t pool);
 
 /* Since when a state is what it is. */
 struct gtm_state_age {

@@ -25,6 +25,7 @@ void gtm_state_next_free(struct gtm_state_next *next)
     gtm_map_free(next->by_key, NULL);
     gtm_free(next->addresses);
     gtm_free(next->first_use);
+    gtm_free(next->published);
     gtm_free(next->splits);
     gtm_free(next->uses);
     gtm_free(next->active);
@@ -115,13 +116,15 @@ struct gtm_state_next *gtm_state_leader_outline(const struct gtm_intent *intent)
     if (!next)
         return NULL;
     next->facts = gtm_facts_new(intent);
+    next->published = gtm_calloc(intent->pools_count + 1, sizeof(*next->published));
     next->splits = gtm_calloc(intent->pools_count + 1, sizeof(*next->splits));
     next->first_use = gtm_calloc(intent->pools_count + 1, sizeof(*next->first_use));
     if (next->facts)
         next->addresses = gtm_calloc(next->facts->endpoints * 2 + 1, sizeof(*next->addresses));
-    int rc = !next->facts || !next->first_use || !next->splits || !next->addresses
-                 ? GTM_ENOMEM
-                 : gtm_touched_init(&next->touched, intent->pools_count);
+    int rc =
+        !next->facts || !next->first_use || !next->published || !next->splits || !next->addresses
+            ? GTM_ENOMEM
+            : gtm_touched_init(&next->touched, intent->pools_count);
     for (uint32_t p = 0; !rc && p < intent->pools_count; p++)
         for (uint32_t e = 0; !rc && e < intent->pools[p].endpoints_count; e++)
             rc = add_endpoint(next, p, e);

@@ -135,6 +135,7 @@ struct gtm_state_next {
     struct gtm_use *uses;
     size_t uses_count, uses_cap;
     struct gtm_touched touched;
+    uint64_t *published;      /* by pool: gtm_state_published after its last change */
     struct gtm_split *splits; /* by pool */
     size_t drains; /* orders that drain gradually: under way (decide), or that ever do (follow) */
     /* decide */
