@@ -52,9 +52,9 @@ class Cluster(Regions):
         assert status == int(fails_with is not None and fails_with in " ".join(said.split())), said
         return said
 
-    def edit(self, change):
+    def edit(self, change, reason="edit"):
         (self.home / CONFIG).write_text(change((self.home / CONFIG).read_text()))
-        self.must(f"gtmctl apply -f {CONFIG} --yes")
+        self.must(f"gtmctl apply -f {CONFIG} --reason {reason} --yes")
         self.app.servers = re.findall(r"^ns\d\S+ +A +(\S+)", (self.home / "shop/gtm.example.com.zone").read_text(), re.M)
 
     def install(self, machine, *more):
@@ -98,8 +98,13 @@ def has_stored(bed, machine, text):
     return bed.systems[machine].sh(f"cd /var/lib/gtm-etcd/; grep -rlF {text} . || [ $? = 1 ]") != ""
 
 
+def etcd_restarts(bed, machine):
+    return int(bed.systems[machine].sh("systemctl show --value --property NRestarts gtm-etcd"))
+
+
 def replace(bed, region, dead):
     old, before, new = bed.host(region), bed.machine[region], bed.provision()
+    restarts, reason = 0 if dead else etcd_restarts(bed, before), f"without-{before}"
     if dead:
         bed.lose(before)
         until(lambda: bed.host(region)["state"] == "down", "the host is listed as down")
@@ -109,15 +114,15 @@ def replace(bed, region, dead):
         assert "still gets the changes of orders" in " ".join(said.split())
     bed.machine[region] = new
     bed.edit(lambda text: text.replace(f"{old['databases'][0]['member']},", f"{member},").replace(f'"{old["address"]}"', f'"{bed.address(new)}"')
-             .replace(bed.web_address(before), bed.web_address(new), 1))
+             .replace(bed.web_address(before), bed.web_address(new), 1), reason)
     if dead:
         bed.bring_back(before)
         until(lambda: "status=2" in bed.systems[before].sh("systemctl status gtmd", check=False), "the removed node has ended")
     bed.await_health()
-    if dead:  # the other members refuse a revoked certificate, so a member that was away never hears of its removal
-        assert has_stored(bed, new, member) and not has_stored(bed, before, member)
-    else:
-        until(lambda: bed.systems[before].sh("systemctl is-active gtm-etcd", check=False) == "inactive\n", "the removed member stays down")
+    # The member ends only if it hears of its removal before the others refuse its revoked certificate.
+    print(status := bed.systems[before].sh("systemctl status gtm-etcd", check=False))
+    assert etcd_restarts(bed, before) == restarts, status
+    assert has_stored(bed, new, reason) and not has_stored(bed, before, reason)
     bed.systems[before].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' nginx")
 
 
