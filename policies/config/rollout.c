@@ -250,14 +250,15 @@ static bool is_lost(const struct policy_rollout_world *world,
             world->step_ms >= POLICY_ROLLOUT_SILENT_MS);
 }
 
-/* Once its step has begun, a canary's death is blamed on the revision. */
+/* Once its step has begun, a canary's death is blamed on the revision. Silence is counted from the
+ * beginning of the first step at the earliest. */
 static bool awaits_later_canary(const struct policy_rollout *r,
                                 const struct policy_rollout_world *world)
 {
     for (const struct policy_rollout_part *part = r->parts; part < r->parts + r->parts_count;
          part++)
         if (has_later_step(r, part) && !is_lost(world, part) &&
-            server_of(world, part)->silent_ms >= LATE_MS)
+            (server_of(world, part)->silent_ms >= LATE_MS || world->step_ms < LATE_MS))
             return world->step_ms < (uint64_t)r->conf.wait_ms + POLICY_ROLLOUT_LOAD_MS;
     return false;
 }

@@ -122,9 +122,12 @@ static void test_a_canary_that_is_lost_before_its_turn_reverts_nothing(void **st
     (void)state;
     const struct policy_rollout_server alive = {.name = "b"}, gone = {.name = "other"},
                                        restarted = {.name = "b", .started_ms = 1},
+                                       late = {.name = "b", .silent_ms = 1500},
                                        silent = {.name = "b",
                                                  .silent_ms = POLICY_ROLLOUT_SILENT_MS};
     assert_int_equal(state_after(alive, 2000), POLICY_ROLLOUT_REGION);
+    assert_int_equal(state_after(alive, 1000), POLICY_ROLLOUT_NODE);
+    assert_int_equal(state_after(late, 2000), POLICY_ROLLOUT_NODE);
     assert_int_equal(state_after(gone, 2000), POLICY_ROLLOUT_PASSED);
     assert_int_equal(state_after(restarted, 2000), POLICY_ROLLOUT_PASSED);
     assert_int_equal(state_after(silent, POLICY_ROLLOUT_SILENT_MS), POLICY_ROLLOUT_PASSED);
