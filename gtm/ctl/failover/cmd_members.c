@@ -254,7 +254,7 @@ static int run_change(struct ctl *ctl, struct member_change *change)
         if (rc == CTL_OK)
             rc = send_request(ctl, change, gtm_json_get(dry, "item"), &root);
         change->voters_stay = flag(gtm_json_get(root, "item"), "voters_stay");
-        change->rebuild = gtm_json_i64(gtm_json_get(root, "item"), "rebuild", 0);
+        change->rebuild = gtm_json_i64(gtm_json_get(root, "item"), "rebuild", INT64_MAX);
         if (rc == CTL_OK)
             rc = ctl->no_wait ? ctl_print(ctl, root, print_request) : follow_change(ctl, change);
     }
