@@ -171,7 +171,8 @@ static void describe_server(struct ms *ms)
         repl_trust_describe(cert.s, ca.s, own_member(ms)->host, offer->text, &offer->why);
     /* The server may not have loaded files that are younger than itself. This is the earliest time
      * of its start: Uptime has only whole seconds, and was read at the last check. */
-    int64_t read_ms = gtm_wall_ms(gtm_clock_system()) - (int64_t)(gtm_boot_ms() - ms->check.at_ms);
+    uint64_t checked_ms = ms->check.at_ms ? ms->check.at_ms : ms->inspected_ms - MS_CHECK_MS;
+    int64_t read_ms = gtm_wall_ms(gtm_clock_system()) - (int64_t)(gtm_boot_ms() - checked_ms);
     int64_t started_ms = read_ms - 1000 * ((int64_t)ms_counter(ms, "uptime") + 1);
     if (offer->level < REPL_TLS_VERIFIED || (cert_ms <= started_ms && ca_ms <= started_ms))
         return;
