@@ -33,7 +33,7 @@ static bool read_whole(const char *text, size_t len, const char *format, struct 
     return strptime(text, format, ret) == text + len;
 }
 
-int gtm_time_parse(const char *text, int64_t *ret_wall_ms)
+int gtm_time_parse_any_year(const char *text, int64_t *ret_wall_ms)
 {
     if (fnmatch(START, text, 0) != 0)
         return GTM_EPARSE;
@@ -49,8 +49,18 @@ int gtm_time_parse(const char *text, int64_t *ret_wall_ms)
     int64_t seconds = timegm(&date); /* This moves 31 November to 1 December. */
     int east_min = (offset.tm_hour * 60 + offset.tm_min) * (zone[0] == '-' ? -1 : 1);
     seconds += (of_day.tm_hour * 60 + of_day.tm_min - east_min) * 60 + of_day.tm_sec;
-    if (date.tm_mday != day || of_day.tm_sec > 60 || seconds < 0)
+    if (date.tm_mday != day || of_day.tm_sec > 60 || strncmp(text, "0000", 4) == 0)
         return GTM_ERANGE;
     *ret_wall_ms = seconds * 1000 + ms;
+    return 0;
+}
+
+int gtm_time_parse(const char *text, int64_t *ret_wall_ms)
+{
+    int64_t wall_ms = 0;
+    int rc = gtm_time_parse_any_year(text, &wall_ms);
+    if (rc || wall_ms < 0)
+        return rc ? rc : GTM_ERANGE;
+    *ret_wall_ms = wall_ms;
     return 0;
 }

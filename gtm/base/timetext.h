@@ -13,5 +13,7 @@
  * milliseconds (a longer fraction is cut). A leap second counts as the second after it. Years 1970
  * to 9999. GTM_EPARSE, GTM_ERANGE. */
 int gtm_time_parse(const char *text, int64_t *ret_wall_ms) GTM_MUST_CHECK;
+/* The same from the year 1 on, so the result may be negative. */
+int gtm_time_parse_any_year(const char *text, int64_t *ret_wall_ms) GTM_MUST_CHECK;
 
 #endif

@@ -5,6 +5,7 @@
 #include "gtm/model/schema/schema_forms.h"
 
 #include "gtm/base/str.h"
+#include "gtm/base/timetext.h"
 #include "gtm/model/cron.h"
 
 #include <ctype.h>
@@ -22,40 +23,26 @@ static int digits(const char **s, int n)
     return value;
 }
 
-struct date {
-    int year, month, day;
-};
-
-static bool read_date(const char **s, struct date *ret)
+static int parse_time(const char *text, void *out, struct gtm_error *err)
 {
-    static const int days[] = {31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    ret->year = digits(s, 4);
-    if (ret->year < 1 || !gtm_str_skip(s, '-'))
-        return false;
-    ret->month = digits(s, 2);
-    if (ret->month < 1 || ret->month > 12 || !gtm_str_skip(s, '-'))
-        return false;
-    ret->day = digits(s, 2);
-    bool leap = (ret->year % 4 == 0 && ret->year % 100 != 0) || ret->year % 400 == 0;
-    if (ret->month == 2 && ret->day == 29)
-        return leap;
-    return ret->day >= 1 && ret->day <= days[ret->month - 1];
-}
-
-/* Days since 1970-01-01 of the proleptic Gregorian calendar, by counting from 1 March. */
-static int64_t day_number(struct date d)
-{
-    int64_t year = d.year - (d.month <= 2);
-    int64_t era_day = (153 * (d.month + (d.month > 2 ? -3 : 9)) + 2) / 5 + d.day - 1;
-    return year * 365 + year / 4 - year / 100 + year / 400 + era_day - 719468;
+    (void)err;
+    int64_t wall_ms = 0;
+    if (strchr(text, ' ') || gtm_time_parse_any_year(text, &wall_ms))
+        return GTM_EINVAL;
+    if (out)
+        memcpy(out, &wall_ms, sizeof(wall_ms));
+    return GTM_OK;
 }
 
 static int parse_date(const char *text, void *out, struct gtm_error *err)
 {
     (void)out;
-    (void)err;
-    struct date d;
-    return read_date(&text, &d) && *text == '\0' ? GTM_OK : GTM_EINVAL;
+    char midnight[] = "YYYY-MM-DDT00:00:00Z";
+    size_t len = strcspn(midnight, "T");
+    if (strlen(text) != len)
+        return GTM_EINVAL;
+    memcpy(midnight, text, len);
+    return parse_time(midnight, NULL, err);
 }
 
 const struct gtm_form gtm_form_date = {
@@ -64,54 +51,6 @@ const struct gtm_form gtm_form_date = {
     .heap = true,
     .parse = parse_date,
 };
-
-/* "Z" or "+02:00" → seconds east; false when it is neither. */
-static bool read_offset(const char **s, int *ret_seconds)
-{
-    *ret_seconds = 0;
-    if (gtm_str_skip(s, 'Z') || gtm_str_skip(s, 'z'))
-        return true;
-    int sign = **s == '-' ? -1 : 1;
-    if (!gtm_str_skip(s, '+') && !gtm_str_skip(s, '-'))
-        return false;
-    int hours = digits(s, 2);
-    if (hours < 0 || hours > 23 || !gtm_str_skip(s, ':'))
-        return false;
-    int minutes = digits(s, 2);
-    *ret_seconds = sign * (hours * 3600 + minutes * 60);
-    return minutes >= 0 && minutes <= 59;
-}
-
-/* RFC 3339 section 5.6; a leap second counts as the second after it. */
-static int parse_time(const char *text, void *out, struct gtm_error *err)
-{
-    (void)err;
-    struct date d;
-    if (!read_date(&text, &d) || (!gtm_str_skip(&text, 'T') && !gtm_str_skip(&text, 't')))
-        return GTM_EINVAL;
-    int hour = digits(&text, 2), minute = -1, second = -1, offset = 0, ms = 0;
-    if (hour >= 0 && hour <= 23 && gtm_str_skip(&text, ':'))
-        minute = digits(&text, 2);
-    if (minute >= 0 && minute <= 59 && gtm_str_skip(&text, ':'))
-        second = digits(&text, 2);
-    if (second < 0 || second > 60)
-        return GTM_EINVAL;
-    if (gtm_str_skip(&text, '.')) {
-        size_t n = strspn(text, "0123456789");
-        for (size_t i = 0; i < 3; i++)
-            ms = ms * 10 + (i < n ? text[i] - '0' : 0);
-        if (n == 0)
-            return GTM_EINVAL;
-        text += n;
-    }
-    if (!read_offset(&text, &offset) || *text)
-        return GTM_EINVAL;
-    int64_t s = day_number(d) * 86400 + hour * 3600 + minute * 60 + second - offset;
-    int64_t result = s * 1000 + ms;
-    if (out)
-        memcpy(out, &result, sizeof(result));
-    return GTM_OK;
-}
 
 const struct gtm_form gtm_form_time = {
     .what = "a time with its zone such as 2026-12-01T18:00:00Z",
