@@ -3,6 +3,7 @@
  * gtmctl kv: reads and writes a key-value cluster. Values are bytes, so a file's BOM and line ends
  * are stored as they are.
  */
+#include "gtm/base/base64.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
@@ -14,7 +15,6 @@
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -46,13 +46,16 @@ static void add_bytes(struct gtm_buf *out, const struct gtm_json *item, const ch
     char other[32];
     snprintf(other, sizeof(other), "%s_base64", name);
     const char *coded = ctl_text(item, other);
+    size_t len = strlen(coded);
+    uint8_t *bytes = len > 0 ? gtm_malloc(len) : NULL;
 
-    gtm_buf_adds(out, ctl_text(item, name));
-    for (size_t i = 0, len = strlen(coded); i + 4 <= len; i += 4) {
-        unsigned char three[3];
-        if (EVP_DecodeBlock(three, (const unsigned char *)coded + i, 4) == 3)
-            gtm_buf_add(out, three, coded[i + 2] == '=' ? 1 : coded[i + 3] == '=' ? 2 : 3);
-    }
+    if (len == 0)
+        gtm_buf_adds(out, ctl_text(item, name));
+    else if (bytes != NULL && gtm_base64_read(coded, len, bytes, len, &len) == GTM_OK)
+        gtm_buf_add(out, bytes, len);
+    else
+        out->failed = true;
+    gtm_free(bytes);
 }
 
 /* For a table: text, cut when it is long, or how many bytes it is. */
