@@ -227,9 +227,10 @@ static void problem_send(struct gtm_api_req *req, int status, struct gtm_json *r
 void gtm_api_vproblem(struct gtm_api_req *req, int status, const char *code, const char *fmt,
                       va_list ap)
 {
-    char detail[1024];
-    vsnprintf(detail, sizeof(detail), fmt, ap);
-    problem_send(req, status, problem_new(req, status, code, detail, NULL));
+    char *detail = gtm_vasprintf(fmt, ap);
+    problem_send(req, status,
+                 problem_new(req, status, code, detail ? detail : gtm_err_text(GTM_ENOMEM), NULL));
+    gtm_free(detail);
 }
 
 bool gtm_api_problem(struct gtm_api_req *req, int status, const char *code, const char *fmt, ...)
