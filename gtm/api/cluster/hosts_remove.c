@@ -14,8 +14,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define KEY_BYTES 112
-
 static int check_delegations(const struct gtm_api_parts *d, const struct gtm_json *rows,
                              const struct gtm_json *leaving, struct gtm_error *err)
 {
@@ -38,21 +36,13 @@ static int check_delegations(const struct gtm_api_parts *d, const struct gtm_jso
 static void mark_removed(struct gtm_api_req *req, struct gtm_api_change change, const char *name)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    char key[KEY_BYTES], drain_key[KEY_BYTES], owner[GTM_API_OWNER_MAX];
-    struct gtm_store_entry drain = {0};
-    snprintf(key, sizeof(key), GTM_HOST_KEY_PREFIX "%.64s", name);
-    snprintf(drain_key, sizeof(drain_key), "override/node/" GTM_HOST_NODE_PREFIX "%.64s", name);
-    struct gtm_json *record = gtm_doc_read(d->store, key, &change.write.expect);
+    char owner[GTM_API_OWNER_MAX];
+    struct gtm_host_removal removal;
     gtm_api_owner(req, owner);
-    gtm_json_add_i64(record, "removed_ms", gtm_wall_ms(d->common));
-    gtm_json_add_str(record, "removed_by", owner);
-    change.write.more_count = gtm_store_get(d->store, drain_key, &drain) == GTM_OK;
-    change.write.more = &(struct gtm_store_change){
-        .kind = GTM_STORE_DELETE, .key = drain_key, .expect = drain.revision};
-    change.write.key = key;
-    change.write.json = record;
+    gtm_host_removal_init(d->store, name, owner, gtm_wall_ms(d->common), &removal);
+    change.write = removal.write;
     gtm_api_write_document(req, &change);
-    gtm_json_free(record);
+    gtm_json_free(removal.record);
 }
 
 /* Answers the request. */

@@ -109,7 +109,7 @@ static bool begin(struct call *c, struct gtm_api_req *req, const char *verb, con
                                                         strcasecmp(c->caller, name) == 0,
                                        .by_certificate = gtm_api_certificate(req) != NULL,
                                        .now_ms = gtm_wall_ms(c->d->common)};
-    if (!c->person.revision && gtm_people_each(c->d->store, NULL, NULL) >= GTM_PEOPLE_MAX)
+    if (!gtm_people_has_room(c->d->store, &c->person))
         return gtm_api_problem(c->req, 409, "blocked",
                                "the cluster lists %d people, and takes no more", GTM_PEOPLE_MAX);
     return true;

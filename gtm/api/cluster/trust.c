@@ -80,7 +80,6 @@ void gtm_api_post_host_issuers(struct gtm_api_req *req)
     gtm_json_free(body);
 }
 
-/* Each host reports the same rotation, so the last one is kept, and a repetition adds no entry. */
 void gtm_api_post_audit_trust(struct gtm_api_req *req)
 {
     struct gtm_api_change change = {.kind = "TrustChange", .repeats = true};
@@ -91,12 +90,11 @@ void gtm_api_post_audit_trust(struct gtm_api_req *req)
     change.before = gtm_json_str(body, "before", NULL);
     change.after = gtm_json_str(body, "after", "");
     change.reason = gtm_json_str(body, "reason", NULL);
-    change.write.key = strcmp(change.verb, "cert rotate") == 0    ? "last/ca"
-                       : strcmp(change.verb, "store secure") == 0 ? "last/etcd-trust"
-                                                                  : NULL;
+    struct gtm_trust_change trust;
     bool has_before = gtm_json_type(gtm_json_get(body, "before")) != GTM_JSON_NULL;
-    if (!change.write.key || !change.after[0] || strlen(change.after) > FINGERPRINTS_MAX ||
-        (has_before && (!change.before || strlen(change.before) > FINGERPRINTS_MAX))) {
+    if (!change.after[0] || strlen(change.after) > FINGERPRINTS_MAX ||
+        (has_before && (!change.before || strlen(change.before) > FINGERPRINTS_MAX)) ||
+        !gtm_trust_change_init(gtm_api_parts(req)->store, change.verb, change.after, &trust)) {
         gtm_api_bad_request(
             req,
             "verb must be cert rotate or store secure, and after is required; before "
@@ -105,20 +103,13 @@ void gtm_api_post_audit_trust(struct gtm_api_req *req)
         gtm_json_free(body);
         return;
     }
-    struct gtm_json *last =
-        gtm_doc_read(gtm_api_parts(req)->store, change.write.key, &change.write.expect);
-    struct gtm_json *doc = gtm_json_object();
-    bool is_new = !gtm_json_is(last, "after", change.after);
-    gtm_json_add_i64(doc, "v", 1);
-    gtm_json_add_str(doc, "after", change.after);
-    if (!change.before)
-        change.before = gtm_json_str(last, "after", NULL);
+    change.before = change.before ? change.before : trust.before;
     change.item = gtm_json_object();
-    gtm_json_add_bool(change.item, "changed", is_new);
-    change.write.json = doc;
-    change.dry_run |= !is_new;
+    gtm_json_add_bool(change.item, "changed", trust.is_new);
+    change.write = trust.write;
+    change.dry_run |= !trust.is_new;
     gtm_api_write_document(req, &change);
-    gtm_json_free(doc);
-    gtm_json_free(last);
+    gtm_json_free(trust.next);
+    gtm_json_free(trust.last);
     gtm_json_free(body);
 }

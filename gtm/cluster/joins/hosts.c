@@ -83,6 +83,22 @@ struct gtm_json *gtm_host_record(const struct gtm_json *old, const struct gtm_js
     return record;
 }
 
+void gtm_host_removal_init(const struct gtm_store *store, const char *name, const char *by,
+                           int64_t now_ms, struct gtm_host_removal *ret)
+{
+    struct gtm_store_entry drain = {0};
+    *ret = (struct gtm_host_removal){.write = {.key = ret->key, .more = &ret->end_drain}};
+    snprintf(ret->key, sizeof(ret->key), GTM_HOST_KEY_PREFIX "%.64s", name);
+    snprintf(ret->drain_key, sizeof(ret->drain_key), "override/node/" GTM_HOST_NODE_PREFIX "%.64s",
+             name);
+    ret->write.json = ret->record = gtm_doc_read(store, ret->key, &ret->write.expect);
+    gtm_json_add_i64(ret->record, "removed_ms", now_ms);
+    gtm_json_add_str(ret->record, "removed_by", by);
+    ret->write.more_count = gtm_store_get(store, ret->drain_key, &drain) == GTM_OK;
+    ret->end_drain = (struct gtm_store_change){
+        .kind = GTM_STORE_DELETE, .key = ret->drain_key, .expect = drain.revision};
+}
+
 static bool is_at(const struct gtm_json *record, const char *address)
 {
     return gtm_json_is(record, "address", address);

@@ -10,6 +10,7 @@
 #include "gtm/cluster/cluster.h"
 #include "gtm/cluster/joins/joins_int.h"
 #include "gtm/model/audit.h"
+#include "gtm/model/codec.h"
 #include "gtm/model/tables/host_file.h"
 #include "gtm/traffic/publish/publish.h"
 
@@ -29,11 +30,27 @@ struct gtm_json *gtm_issuers_read(const struct gtm_store *store, const char *hos
         gtm_json_type(gtm_json_get(doc, "revoked")) == GTM_JSON_ARRAY)
         return doc;
     gtm_json_free(doc);
-    doc = gtm_json_object();
-    gtm_json_add_i64(doc, "v", 1);
+    doc = gtm_codec_document();
     gtm_json_add_array(doc, "valid");
     gtm_json_add_array(doc, "revoked");
     return doc;
+}
+
+bool gtm_trust_change_init(const struct gtm_store *store, const char *verb, const char *after,
+                           struct gtm_trust_change *ret)
+{
+    *ret =
+        (struct gtm_trust_change){.write.key = !strcmp(verb, "cert rotate")    ? "last/ca"
+                                               : !strcmp(verb, "store secure") ? "last/etcd-trust"
+                                                                               : NULL};
+    if (!ret->write.key)
+        return false;
+    ret->last = gtm_doc_read(store, ret->write.key, &ret->write.expect);
+    ret->before = gtm_json_str(ret->last, "after", NULL);
+    ret->is_new = !gtm_json_is(ret->last, "after", after);
+    ret->write.json = ret->next = gtm_codec_document();
+    gtm_json_add_str(ret->next, "after", after);
+    return true;
 }
 
 static bool lists(const struct gtm_json *serials, const char *serial)

@@ -31,6 +31,7 @@
 #define GTM_CLUSTER_JOINS_JOINS_H
 
 #include "gtm/base/json.h"
+#include "gtm/coord/docs.h"
 #include "gtm/coord/module.h"
 
 #include <openssl/x509.h>
@@ -110,6 +111,31 @@ bool gtm_host_is_last_server(const struct gtm_json *rows, const struct gtm_json 
 int gtm_host_check_quorum(const struct gtm_etcd_seat *seats, size_t count,
                           const struct gtm_etcd_seat *leaving, uint64_t now_ms, size_t *ret_voters,
                           struct gtm_error *err) GTM_MUST_CHECK;
+
+/* The commit that marks a host as removed, and ends the drain of its node. It points into itself,
+ * so it must not be copied. The caller frees `record`. */
+struct gtm_host_removal {
+    struct gtm_doc_write write;
+    struct gtm_json *record;
+    struct gtm_store_change end_drain;
+    char key[112], drain_key[112];
+};
+void gtm_host_removal_init(const struct gtm_store *store, const char *name, const char *by,
+                           int64_t now_ms, struct gtm_host_removal *ret);
+
+/* --- changes of trust --- */
+
+/* Each host reports the same rotation, so the last one is kept, and a repetition changes nothing.
+ */
+struct gtm_trust_change {
+    struct gtm_doc_write write;
+    struct gtm_json *last, *next; /* the caller frees both */
+    const char *before;           /* the last change's `after`, or NULL */
+    bool is_new;
+};
+/* False if the verb is neither "cert rotate" nor "store secure". */
+bool gtm_trust_change_init(const struct gtm_store *store, const char *verb, const char *after,
+                           struct gtm_trust_change *ret);
 
 /* --- issuers --- */
 

@@ -89,6 +89,11 @@ size_t gtm_people_each(const struct gtm_store *store,
     return walk.count;
 }
 
+bool gtm_people_has_room(const struct gtm_store *store, const struct gtm_access *person)
+{
+    return person->revision || gtm_people_each(store, NULL, NULL) < GTM_PEOPLE_MAX;
+}
+
 bool gtm_people_lists(const struct gtm_people *people, const X509 *cert)
 {
     char key[GTM_PEOPLE_KEY_BYTES];

@@ -112,6 +112,8 @@ void gtm_people_read(const struct gtm_store *store, const char *name,
 /* Visits every record, by name. Returns how many there are. visit may be NULL. */
 size_t gtm_people_each(const struct gtm_store *store,
                        void (*visit)(void *arg, const struct gtm_access *person), void *arg);
+/* Whether the record exists, or may be added. */
+bool gtm_people_has_room(const struct gtm_store *store, const struct gtm_access *person);
 /* Whether the certificate needs no CA, because it is listed and valid now. people may be NULL. */
 bool gtm_people_lists(const struct gtm_people *people, const X509 *cert);
 /* GTM_OK, or GTM_EDENIED with the reason in err. cert has been verified, and is NULL for a login.
