@@ -148,12 +148,19 @@ def write_plans(args):
         print(shard)
 
 
+def long_simulations(root):
+    """The simulators' tests that get more seeds in their long form."""
+    text = (root / "tests/tests.cmake").read_text()
+    yield from (f"sim/{name}" for name, short, long in re.findall(r"^gtm_simulator\(\S+ \S+ (\S+) (\d+) (\d+)", text, re.M) if short != long)
+    yield from (f"sim/{name}" for name in re.findall(r"^gtm_sim_test\((\S+) .*GTM_TESTS_LONG", text, re.M))
+
+
 def shares_of(root):
     """Patterns for the tests that have a long form. Each goes to the cheapest share so far, the most expensive first."""
     names = [name for name in maps.tests_of(root, "long") if name.startswith("e2e/")]
     names += [f"{path.parent.relative_to(root / 'tests')}/{path.stem.removeprefix('test_')}"
               for path in sorted(root.glob("tests/unit/**/test_*.c")) if "GTM_TESTS_LONG" in path.read_text()]
-    names += ["conformance/all", "sim/groups/s.*", "sim/(drills|keys)/seeds", "sim/(kv|rollout)/seeds"]
+    names += ["conformance/all", *long_simulations(root)]
     long, shares = maps.read(maps.path_of(root, "long")), [{} for _ in range(SHARES)]
     for cpu_s, name in sorted(((long.get(name, maps.NEW_ROW).cpu_s, name) for name in names), reverse=True):
         min(shares, key=lambda share: sum(share.values()))[name] = cpu_s
