@@ -15,8 +15,8 @@ struct gtm__doc_texts {
 };
 
 /* Of a run of entries with the same text so many have it, the rest say "ditto". What falls together
- * falls for one reason, and etcd's time goes by the byte; small pools stay as older builds read
- * them. */
+ * falls for one reason, and etcd's time goes by the byte. Small pools stay readable for a
+ * person. */
 #define GTM__DOC_DITTO_AFTER 16
 
 /* The bytes of s that fit into `room` with the NUL, without cutting a character. s may be NULL. */

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PATIENCE_MS 540000u /* an older gtmctl waits ten minutes for the answer */
+#define PATIENCE_MS 540000u /* gtmctl waits ten minutes for the answer */
 #define REASON_MAX  256u
 #define ABORT_TRIES 16u /* each a round trip to etcd, in which this node may hear of the step */
 
