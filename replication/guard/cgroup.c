@@ -18,6 +18,7 @@
     "run gtm-guard as root, in a delegated control group of version 2, or as process 1 of a " \
     "container"
 #define CONTAIN_NS 300000000u /* renewals wait meanwhile */
+#define STARTER_NS UINT64_C(60000000000)
 
 /* "" for the top one; NULL: it has none, or one outside this namespace. Points into `text`. */
 static const char *cgroup_of(pid_t pid, char text[PATH_MAX])
@@ -129,30 +130,43 @@ static pid_t foreign_process_in(const struct guard *g, int folder, bool named)
     return foreign;
 }
 
-static bool adopt_unit(struct guard *g, pid_t pid)
+/* A unit's own programs, such as pg_ctlcluster, outlast the server's start, and systemd fails a
+ * unit that the server leaves meanwhile. Without a deadline, nothing needs to be killed yet. */
+static bool waits_for_starter(struct guard *g)
+{
+    g->foreign_ns = g->foreign_ns ? g->foreign_ns : guard_now_ns();
+    return !g->shared->until_ms && guard_now_ns() - g->foreign_ns < STARTER_NS;
+}
+
+enum adoption { REFUSED = 0, ADOPTED, POSTPONED };
+
+static enum adoption adopt_unit(struct guard *g, pid_t pid)
 {
     char text[PATH_MAX], path[PATH_MAX];
     const char *group = cgroup_of(pid, text), *unit = group ? strrchr(group, '/') : NULL;
     const char *kind = unit ? strrchr(++unit, '.') : NULL;
     if (g->shared->has_unit || !kind || strcmp(kind, ".service") != 0 ||
         (size_t)snprintf(path, sizeof(path), "%s%s", g->cgroup_root, group) >= sizeof(path))
-        return false;
+        return REFUSED;
     size_t len = strlen(g->service);
     bool named = len && strncmp(unit, g->service, len) == 0 && (!unit[len] || unit + len == kind);
     int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     pid_t foreign = foreign_process_in(g, folder, named);
     if (folder >= 0)
         close(folder);
+    if (foreign > 0 && waits_for_starter(g))
+        return POSTPONED;
+    g->foreign_ns = 0;
     if (foreign > 0)
         fprintf(stderr, "gtm-guard: the server is moved out of %s, which has process %d too\n",
                 unit, foreign);
     if (foreign)
-        return false;
+        return REFUSED;
     fprintf(stderr, "gtm-guard: the server stays in %s, and is killed there\n", unit);
     memcpy(g->shared->unit, path, sizeof(path));
     g->shared->has_unit = true;
     snprintf(g->unit, sizeof(g->unit), "\n0::%.4000s\n", group);
-    return true;
+    return ADOPTED;
 }
 
 /* --- containing the server --- */
@@ -162,20 +176,22 @@ struct containment {
     bool may_adopt;
     uint64_t until_ns;
     const char *error;
+    bool postponed;
 };
 
 static void contain_one(pid_t pid, void *arg)
 {
     struct containment *it = arg;
-    if (it->error)
+    if (it->error || it->postponed)
         return;
     if (guard_place_of(it->g, pid) == GUARD_HIDDEN) {
         it->error = "the watchdog cannot inspect the server: give it CAP_SYS_PTRACE";
         return;
     }
-    bool stays = it->may_adopt && adopt_unit(it->g, pid);
+    enum adoption adoption = it->may_adopt ? adopt_unit(it->g, pid) : REFUSED;
     it->may_adopt = false;
-    const char *failed = stays ? NULL : guard_move_to_cgroup(it->g, pid);
+    it->postponed = adoption == POSTPONED;
+    const char *failed = adoption == REFUSED ? guard_move_to_cgroup(it->g, pid) : NULL;
     if (failed && guard_is_owned(it->g, pid)) /* else it has just ended */
         it->error = failed;
     else if (guard_now_ns() > it->until_ns)
@@ -185,7 +201,7 @@ static void contain_one(pid_t pid, void *arg)
 
 const char *guard_contain_server(struct guard *g, bool may_adopt)
 {
-    struct containment it = {g, may_adopt, guard_now_ns() + CONTAIN_NS, NULL};
+    struct containment it = {g, may_adopt, guard_now_ns() + CONTAIN_NS, NULL, false};
     struct stat data;
     if (g->is_pid_one)
         return NULL;
@@ -194,6 +210,6 @@ const char *guard_contain_server(struct guard *g, bool may_adopt)
     int found;
     do /* the server forks meanwhile */
         found = guard_each_server(g, contain_one, &it);
-    while (found > 0 && !it.error);
+    while (found > 0 && !it.error && !it.postponed);
     return found < 0 ? guard_error("read /proc", "mount it") : it.error;
 }

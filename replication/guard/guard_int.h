@@ -57,8 +57,9 @@ struct guard {
     int twin_fd;            /* ends with the other process */
     struct guard_shared *shared;
     struct guard_watch watch;
-    uint64_t request_ns;                  /* the time stamp of the last request to hold */
-    const char *cgroup_root;              /* where control groups are mounted */
+    uint64_t request_ns;     /* the time stamp of the last request to hold */
+    uint64_t foreign_ns;     /* since when the server's unit has had another process; or 0 */
+    const char *cgroup_root; /* where control groups are mounted */
     char group[PATH_MAX], unit[PATH_MAX]; /* their lines in /proc/PID/cgroup; "" = none */
     char data[PATH_MAX], service[256];    /* by the last request */
     char **command;                       /* the agent, if the guard is its parent; or NULL */
@@ -91,7 +92,8 @@ const char *guard_open_cgroup(struct guard *g);
 const char *guard_move_to_cgroup(const struct guard *g, pid_t pid);
 /* Makes sure that a kill would reach all of the server, by moving its processes or adopting its
  * unit. It takes a moment at most, and fails if that was not enough. Set may_adopt only if the
- * agent runs, and so would be seen in a unit that it shares with the server. */
+ * agent runs, and so would be seen in a unit that it shares with the server. Without a deadline,
+ * a server is left alone for the first minute in which its unit has another process. */
 const char *guard_contain_server(struct guard *g, bool may_adopt);
 /* Kills that group and an adopted unit. Returns true if both were empty already. Any thread. */
 bool guard_kill_cgroups(const struct guard *g);

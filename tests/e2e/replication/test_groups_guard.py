@@ -116,6 +116,23 @@ def test_a_unit_with_nothing_else_in_it_is_killed_where_it_is(guard, stranger, s
         assert not stranger or stays or alive(other.pid)
 
 
+@pytest.mark.parametrize("ends", [True, False])
+def test_a_server_is_not_moved_while_its_unit_starts(guard, ends):
+    """Debian's pg_ctlcluster outlasts the server's start by two seconds, and the unit fails if the server has left by then."""
+    unit = guard.cgroup / "db@main.service"
+    unit.mkdir()
+    guard.host.prefix = within(unit)
+    pid = guard.host.start().pid()
+    with subprocess.Popen([*within(unit), *AS_OWNER, "cat"], stdin=subprocess.PIPE, cwd="/") as starter:
+        wait_for(lambda: proc(starter.pid, "comm") == "cat\n", "the starter is there")
+        assert hold(guard, 0) == "ok" and pid in pids_of(unit)
+        if ends:
+            starter.communicate()
+        assert hold(guard, FAR_MS) == "ok" and pid in (pids_of(unit) if ends else guard.held())
+        assert hold(guard, 1) == "ok"
+        wait_dead(pid)
+
+
 def test_the_top_control_group_of_a_container_will_do(guard):
     container = ["unshare", "--cgroup", "--mount", "sh", "-c",
                  'mount -t tmpfs none /sys/fs && mkdir /sys/fs/cgroup && mount -t cgroup2 none /sys/fs/cgroup && exec "$@"', "sh"]
