@@ -144,14 +144,16 @@ def test_a_host_comes_back_from_a_reboot_although_its_address_comes_late(hosts):
     first.until(lambda: first.show("gtm-etcd", "NRestarts") != "0", "etcd has failed for want of its address")
     connect(hosts)
     answers(first, FIRST, "www", "192.0.2.80")
-    is_stored(first, second, "rebooted")
+    is_stored(second, first, "rebooted")  # the first host has handed over before it shut down
+    unit = f"postgresql@{SYSTEM_PG}-main.service"
+    first.until(lambda: first.show(unit, "ActiveState") == "active", "the server's unit has started")
+    assert unit in first.sh(f"cat /proc/{first.postmaster()}/cgroup")
     first.sh("systemctl reset-failed redis-server && systemctl start redis-server")  # Debian's unit has given up by now
     first.until(lambda: first.sh("redis-cli get cart", check=False) == "empty\n", "Redis is a replica again")
 
 
 def test_a_removal_leaves_the_databases_running_under_a_watchdog_too(hosts):
-    first, second = hosts  # the second host has no etcd, which the watchdog needs for an orderly stop
-    first.sh("gtmctl switchover run orders --to pg-2 --yes")
+    second = hosts[1]  # it has no etcd, which the watchdog needs for an orderly stop
     second.until((second.root / "var/lib/gtm-guard/pg-2/armed").exists, "the watchdog has a deadline")
     server = second.postmaster()
     assert "the package is not removed" in second.sh("apt remove gtmd", check=False)
