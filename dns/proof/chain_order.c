@@ -451,6 +451,8 @@ struct dns__order *dns__order_new(const struct dns__order *what, struct gtm_diag
 
 /* ---- editing ---- */
 
+#define RUN_SLOTS 256 /* are compared at once, since nearly all are alike */
+
 /* The links of those slots that the other zone does not have alike, sorted. False: there are too
  * many, or two names may have one hash, which only owners_differ can tell. */
 static bool collect_changed(struct sorting *s, const struct dns_zone *other)
@@ -459,6 +461,9 @@ static bool collect_changed(struct sorting *s, const struct dns_zone *other)
     uint64_t mask = s->zone->mask;
 
     for (uint64_t i = 0; i <= mask && s->count < s->room; i++) {
+        while (i % RUN_SLOTS == 0 && i + RUN_SLOTS <= mask &&
+               memcmp(&slots[i], &other->slots[i], RUN_SLOTS * sizeof(*slots)) == 0)
+            i += RUN_SLOTS;
         if (memcmp(&slots[i], &other->slots[i], sizeof(*slots)) == 0 || slots[i].node == 0)
             continue;
         for (uint64_t step = 1, k = 0; k < 2; k++, step = mask)
