@@ -217,13 +217,14 @@ static void take_answer(struct ctl *ctl, const struct probe *winner, const char 
     reach->probe_ms = ctl_now_ms() + REFRESH_MS;
 }
 
-static bool choose(struct ctl *ctl, bool only_others, const struct transfer *request,
+/* avoided: why the node in use is not probed, or NULL. */
+static bool choose(struct ctl *ctl, const char *avoided, const struct transfer *request,
                    uint64_t deadline_ms)
 {
     struct ctl_reach *reach = ctl->reach;
     const struct ctl_elsewhere *nodes = &reach->nodes;
     struct probe probes[CTL_ELSEWHERE_MAX + 1] = {{.node = reach->at}};
-    size_t count = !only_others, own = ctl_elsewhere_find(nodes, reach->at.server);
+    size_t count = avoided == NULL, own = ctl_elsewhere_find(nodes, reach->at.server);
     unsigned moves = reach->moves;
 
     /* In a circle, so that two nodes that refuse a request do not pass it back and forth. */
@@ -232,7 +233,7 @@ static bool choose(struct ctl *ctl, bool only_others, const struct transfer *req
             probes[count++].node = nodes->list[(own + i) % nodes->count];
     const struct probe *winner = race(ctl, probes, count, request, deadline_ms);
     if (winner != NULL)
-        take_answer(ctl, winner, only_others ? "it cannot serve the request" : failure_of(probes));
+        take_answer(ctl, winner, avoided != NULL ? avoided : failure_of(probes));
     gtm_buf_fini(&reach->failures);
     for (size_t i = 0; i < count; i++) {
         if (winner == NULL && request == NULL && count > 1)
@@ -248,7 +249,15 @@ static bool choose(struct ctl *ctl, bool only_others, const struct transfer *req
 
 bool ctl_reach_choose(struct ctl *ctl, bool only_others, uint64_t deadline_ms)
 {
-    return choose(ctl, only_others, NULL, deadline_ms);
+    const struct ctl_elsewhere *nodes = &ctl->reach->nodes;
+    bool moved = choose(ctl, only_others ? "it cannot serve the request" : NULL, NULL, deadline_ms);
+    size_t own = ctl_elsewhere_find(nodes, ctl->reach->at.server);
+
+    /* A removed host's node still answers for a while, but loses etcd and then ends. */
+    if (ctl->reach->failures.len == 0 && (own == nodes->count || nodes->list[own].left))
+        moved |= choose(ctl, "its host has left the cluster or that address", NULL,
+                        earlier(deadline_ms, ctl_now_ms() + BETTER_MS));
+    return moved;
 }
 
 CURLcode ctl_reach_perform(struct ctl *ctl, CURL *curl, const bool *bound, uint64_t deadline_ms)
@@ -262,7 +271,7 @@ CURLcode ctl_reach_perform(struct ctl *ctl, CURL *curl, const bool *bound, uint6
         if (*bound || ctl->reach->nodes.count < 2 || ctl_now_ms() < late_ms)
             continue;
         /* The request goes on during the probes, and may have been sent meanwhile. */
-        if (choose(ctl, false, &request, deadline_ms) && !*bound)
+        if (choose(ctl, NULL, &request, deadline_ms) && !*bound)
             break;
         late_ms = ctl_now_ms() + LATE_MS;
     }

@@ -10,6 +10,7 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_host_int.h"
 #include "gtm/ctl/failover/switchover.h"
+#include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/setup/apply.h"
 #include "gtm/ctl/setup/remote.h"
@@ -52,6 +53,8 @@ static int ask_removal(struct job *job, const char *name, bool check, struct gtm
 
     do {
         gtm_json_free(root);
+        if (!check && ctl->reach != NULL) /* the node in use may be the one that leaves */
+            ctl->reach->probe_ms = 0;
         status = ctl_request_quietly(
             ctl, "POST",
             ctl_path("/api/v1/hosts/%s/remove?dryRun=%s", name, check ? "true" : "false"),

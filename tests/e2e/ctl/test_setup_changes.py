@@ -153,7 +153,7 @@ def test_all_of_etcd_moves_and_a_node_without_a_member_follows(fleet):
         fleet.cut_off("us-east")
         wait_for(lambda: has_ended(first), "the removed node ends without etcd", 90, 1)
         assert not select.select([receiver], [], [], 0)[0], "the removed node has sent an alert"
-        assert "are revoked" in replacing.result()
+        assert "are revoked" in replacing.result() and "has left the cluster or that address); continuing" in replacing.result()
     fleet.apply()  # the raised serial does not count as a deleted line
     assert "would be taken" in fleet.change("cert", "rotate", "--force", "--dry-run")
     assert "has been removed" in fleet.change("cert", "rotate", "--force", "--dry-run", "--host", first.address, code=5)
