@@ -253,10 +253,11 @@ bool ctl_reach_choose(struct ctl *ctl, bool only_others, uint64_t deadline_ms)
     bool moved = choose(ctl, only_others ? "it cannot serve the request" : NULL, NULL, deadline_ms);
     size_t own = ctl_elsewhere_find(nodes, ctl->reach->at.server);
 
-    /* A removed host's node still answers for a while, but loses etcd and then ends. */
+    /* A removed host's node still answers for a while, but loses etcd and then ends. It stays in
+     * use unless another one answers soon. */
     if (ctl->reach->failures.len == 0 && (own == nodes->count || nodes->list[own].left))
         moved |= choose(ctl, "its host has left the cluster or that address", NULL,
-                        earlier(deadline_ms, ctl_now_ms() + BETTER_MS));
+                        earlier(ctl_now_ms() / 2 + deadline_ms / 2, ctl_now_ms() + BETTER_MS));
     return moved;
 }
 

@@ -39,6 +39,15 @@ static uint64_t deadline_of(const struct ctl *ctl)
 
 /* --- hosts that leave --- */
 
+/* A step can be taken twice. The next node may not have heard of the last step yet, and one that
+ * gtmctl knows by a name of the user's is left only when it has ended. */
+static bool is_worth_repeating(const struct ctl *ctl, long status, long before,
+                               const struct gtm_json *root)
+{
+    return (status == 409 && gtm_json_is(root, "code", "conflict")) ||
+           (status == 0 && before != 0 && ctl->reach != NULL && ctl->reach->nodes.count > 1);
+}
+
 /* Repeats the request until the removal has finished, or for a check until it has an answer. With
  * ret_root, it also waits for the new passwords, and hands over the last answer. */
 static int ask_removal(struct job *job, const char *name, bool check, struct gtm_json **ret_root)
@@ -48,10 +57,11 @@ static int ask_removal(struct job *job, const char *name, bool check, struct gtm
     gtm_json_add_str(body, "reason", ctl->reason);
     char *text = gtm_json_take(body);
     uint64_t end_ms = deadline_of(ctl);
-    long status;
-    bool done, waits;
+    long status = -1;
+    bool done, waits, repeats;
 
     do {
+        long before = status;
         gtm_json_free(root);
         if (!check && ctl->reach != NULL) /* the node in use may be the one that leaves */
             ctl->reach->probe_ms = 0;
@@ -63,8 +73,9 @@ static int ask_removal(struct job *job, const char *name, bool check, struct gtm
                (check || gtm_json_bool(gtm_json_get(root, "item"), "finished", false));
         waits =
             ret_root != NULL && gtm_json_bool(gtm_json_get(root, "item"), "knows_passwords", false);
-    } while ((!done || waits) && (status == 200 || status == 503) && ctl_now_ms() < end_ms &&
-             poll(NULL, 0, PAUSE_MS) == 0);
+        repeats = status == 200 || status == 503 ||
+                  (!check && is_worth_repeating(ctl, status, before, root));
+    } while ((!done || waits) && repeats && ctl_now_ms() < end_ms && poll(NULL, 0, PAUSE_MS) == 0);
     if (!done && status == 200)
         ctl_error("etcd still lists the member of %s: %s", name,
                   gtm_json_str(gtm_json_get(root, "item"), "why", "no reason is known"));
