@@ -156,7 +156,6 @@ static enum adoption adopt_unit(struct guard *g, pid_t pid)
         close(folder);
     if (foreign > 0 && waits_for_starter(g))
         return POSTPONED;
-    g->foreign_ns = 0;
     if (foreign > 0)
         fprintf(stderr, "gtm-guard: the server is moved out of %s, which has process %d too\n",
                 unit, foreign);
@@ -211,5 +210,7 @@ const char *guard_contain_server(struct guard *g, bool may_adopt)
     do /* the server forks meanwhile */
         found = guard_each_server(g, contain_one, &it);
     while (found > 0 && !it.error && !it.postponed);
+    if (may_adopt && !it.postponed)
+        g->foreign_ns = 0;
     return found < 0 ? guard_error("read /proc", "mount it") : it.error;
 }
