@@ -67,7 +67,9 @@ static void add_shown(struct gtm_json *shown, const struct gtm_json *item, const
     size_t len = SHOWN_BYTES;
 
     add_bytes(&bytes, item, name);
-    if (text == NULL) {
+    if (bytes.failed) {
+        gtm_buf_adds(&out, "(cannot be decoded)");
+    } else if (text == NULL) {
         gtm_buf_addf(&out, "(%zu bytes, not text)", bytes.len);
     } else if (whole || bytes.len <= SHOWN_BYTES) {
         gtm_buf_adds(&out, text);
