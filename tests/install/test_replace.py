@@ -119,9 +119,10 @@ def replace(bed, region, dead):
         bed.bring_back(before)
         until(lambda: "status=2" in bed.systems[before].sh("systemctl status gtmd", check=False), "the removed node has ended")
     bed.await_health()
-    # The member ends only if it hears of its removal before the others refuse its revoked certificate.
-    print(status := bed.systems[before].sh("systemctl status gtm-etcd", check=False))
-    assert etcd_restarts(bed, before) == restarts, status
+    # A member panics if it is asked for its status just after its removal (etcd's issue 21966). After that restart, as after a
+    # return, it runs on alone: the others refuse its revoked certificate before they can tell it.
+    journal = bed.systems[before].sh("journalctl --unit gtm-etcd --output cat")
+    assert etcd_restarts(bed, before) - restarts <= int("failed to find local ID" in journal), journal[-8000:]
     assert has_stored(bed, new, reason) and not has_stored(bed, before, reason)
     bed.systems[before].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' nginx")
 
