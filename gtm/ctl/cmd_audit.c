@@ -111,11 +111,13 @@ static int undress(const char *line, size_t *len, bool first, const char **ret_l
                    struct gtm_error *err)
 {
     static const char mark[] = "\xef\xbb\xbf"; /* byte order mark */
+    bool wide =
+        *len >= 2 && (memcmp(line, "\xff\xfe", 2) == 0 || memcmp(line, "\xfe\xff", 2) == 0 ||
+                      memcmp(line, "{\0", 2) == 0 || memcmp(line, "\0{", 2) == 0);
     *ret_line = line;
-    if (first && memchr(line, '\0', *len) != NULL)
-        return gtm_error_at(
-            err, GTM_EPARSE, NULL, 1, 1,
-            "the file has NUL bytes, like UTF-16: save it as UTF-8, or export it again");
+    if (first && wide)
+        return gtm_error_at(err, GTM_EPARSE, NULL, 1, 1,
+                            "the file is UTF-16: save it as UTF-8, or export it again");
     if (first && *len >= 3 && memcmp(line, mark, 3) == 0) {
         *ret_line += 3;
         *len -= 3;
