@@ -22,6 +22,7 @@ PACKAGES = pathlib.Path(os.environ["GTM_PACKAGES"])
 SEED = int(os.environ.get("GTM_SEED", "1"))
 SPARES = ("spare-1", "spare-2", "spare-3", "spare-4")
 CONFIG = "shop/cluster.yaml"
+BUSY = r"another setup command|of\s+etcd\s+is\s+not\s+healthy"
 
 
 class Cluster(Regions):
@@ -45,9 +46,10 @@ class Cluster(Regions):
         return next(region for region in self.machine if any(db["primary"] for db in self.host(region)["databases"]))
 
     def twice(self, line, fails_with=None):
-        """What the killed command has started on a host may still run, and keeps a second one out for a moment."""
+        """What the killed command has started on a host may still run, and keeps a second one out for a moment. So does an etcd
+        that it has restarted."""
         self.type(f"timeout --signal KILL {self.chance.uniform(1, 15):.1f} {line} --yes </dev/null")
-        status, said = until(lambda: "another setup command" not in (ran := self.type(f"{line} --yes"))[1] and ran, "the first run has ended")
+        status, said = until(lambda: not re.search(BUSY, (ran := self.type(f"{line} --yes"))[1]) and ran, "the first run has ended")
         print(f"$ {line}\n{said}", flush=True)
         assert status == int(fails_with is not None and fails_with in " ".join(said.split())), said
         return said
