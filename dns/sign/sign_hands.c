@@ -45,7 +45,7 @@ static void *work_behind(void *arg)
 {
     struct worker *worker = arg;
 
-    if (worker->hand.pass->spec.yields) /* refused when it is lower already */
+    if (worker->hand.pass->spec.yields && getpriority(PRIO_PROCESS, (id_t)gettid()) < NICE)
         (void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
     work_on(worker);
     return NULL;
