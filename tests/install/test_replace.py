@@ -112,9 +112,9 @@ def replace(bed, region, dead):
         until(lambda: bed.host(region)["state"] == "down", "the host is listed as down")
     said = bed.twice(f"gtmctl host replace {old['name']} {bed.address(new)} -d shop")
     member = re.search(r"- \{name: (pg-\S+),", said)[1]
-    if not dead:
-        assert "still gets the changes of orders" in " ".join(said.split())
     bed.machine[region] = new
+    if not dead:  # a former primary streams only if its agent has restarted it before the removal
+        assert ("still gets the changes of orders" in " ".join(said.split())) == (f"|{old['address']}|" in (streams := bed.streams())), streams
     bed.edit(lambda text: text.replace(f"{old['databases'][0]['member']},", f"{member},").replace(f'"{old["address"]}"', f'"{bed.address(new)}"')
              .replace(bed.web_address(before), bed.web_address(new), 1), reason)
     if dead:
