@@ -130,7 +130,7 @@ static void check_record(const struct copy *before, const struct node *by)
                now.rev, revision->poison, policy_rollout_state_words[now.state], now.why);
     bool replaces = now.state == was.state && now.parts_count < was.parts_count;
     sights[S_REPLACED] += replaces;
-    if (sim.calm && was.state == POLICY_ROLLOUT_ASKING)
+    if (sim.calm && was.state == POLICY_ROLLOUT_ASKING && now.state != POLICY_ROLLOUT_ASKING)
         check_choice(&now);
     if (strcmp(was.sha256, now.sha256) == 0
             ? (now.state <= was.state && !replaces) || !policy_rollout_runs(&was)
