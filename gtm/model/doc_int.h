@@ -15,8 +15,7 @@ struct gtm__doc_texts {
 };
 
 /* Of a run of entries with the same text so many have it, the rest say "ditto". What falls together
- * falls for one reason, and etcd's time goes by the byte. Small pools stay readable for a
- * person. */
+ * falls for one reason, and etcd's time goes by the byte. */
 #define GTM__DOC_DITTO_AFTER 16
 
 /* The bytes of s that fit into `room` with the NUL, without cutting a character. s may be NULL. */
