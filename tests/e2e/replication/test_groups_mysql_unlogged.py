@@ -141,9 +141,13 @@ def test_a_switchover_gives_up_for_an_unlogged_write_in_its_last_moment(group):
     wait_beats(primary, 6)  # the comparison that follows a promotion has ended
     with primary.admin() as loader:
         loader.cursor().execute("SET sql_log_bin = 0")
-        with frozen(target.agent):  # the switchover waits for it
-            group.order("switchover", "run", GROUP, "--to", target.name, "--yes", "--no-wait")
-            wait_for(lambda: group.operations()[0]["id"] in str(group.etcd.get(f"group/{GROUP}/member/{primary.name}")), "it is prepared")
+        with contextlib.ExitStack() as nodes:  # they and the agent take turns, so the handover begins while the agent is stopped
+            with frozen(primary.agent):
+                group.order("switchover", "run", GROUP, "--to", target.name, "--yes", "--no-wait")
+                operation = group.operations()[0]["id"]
+                wait_for(lambda: operation in str(group.etcd.get(f"group/{GROUP}/own")), "the agent is asked")
+                nodes.enter_context(frozen(*group.world.running()))
+            wait_for(lambda: operation in str(group.etcd.get(f"group/{GROUP}/member/{primary.name}")), "it is prepared")
             primary.agent.signal(signal.SIGSTOP)
         try:
             group.wait(lambda g: g["state"] == "HANDING", "the handover has begun")
