@@ -26,6 +26,12 @@ void gtm_hex_upper(const uint8_t *data, size_t len, char *out)
     write_with("0123456789ABCDEF", data, len, out);
 }
 
+void gtm_hex_add(struct gtm_buf *buf, const void *data, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        gtm_buf_addf(buf, "%02x", ((const uint8_t *)data)[i]);
+}
+
 int gtm_hex_digit(char c)
 {
     if (!isxdigit((unsigned char)c))

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * UTF-8 checking by the ranges of RFC 3629 section 4. See utf8.h; pure, any thread.
+ * libetcdc contains this file, so it calls no library that libetcdc's users would have to add.
  */
 #include "gtm/base/utf8.h"
 

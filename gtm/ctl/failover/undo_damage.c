@@ -4,6 +4,7 @@
  */
 #include "gtm/ctl/failover/undo_damage.h"
 
+#include "gtm/base/hex.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/show.h"
 
@@ -450,8 +451,7 @@ static const char script_tail[] =
 /* No name goes into the script as it is, so none can change its meaning. */
 static void add_hex(struct gtm_buf *out, const char *name)
 {
-    for (; *name != '\0'; name++)
-        gtm_buf_addf(out, "%02x", (unsigned)(unsigned char)*name);
+    gtm_hex_add(out, name, strlen(name));
 }
 
 bool ctl_undo_add_script(struct gtm_buf *out, const struct gtm_json *item, const char *table)

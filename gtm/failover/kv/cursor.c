@@ -4,6 +4,7 @@
  */
 #include "gtm/failover/kv/cursor.h"
 
+#include "gtm/base/hex.h"
 #include "gtm/model/codec.h"
 
 #include <inttypes.h>
@@ -12,7 +13,6 @@
 
 #define CURSOR_BYTES 4096u
 #define NUMBER_MAX   ((INT64_C(1) << 60) - 1)
-#define HEX          "0123456789abcdef"
 
 /* --- keys --- */
 
@@ -115,8 +115,7 @@ char *kv_page_print(int64_t revision, struct etcdc_buf from)
 {
     struct gtm_buf out = {0};
     gtm_buf_addf(&out, "%" PRId64 ".", revision);
-    for (size_t i = 0; i < from.n; i++)
-        gtm_buf_addf(&out, "%02x", ((const uint8_t *)from.p)[i]);
+    gtm_hex_add(&out, from.p, from.n);
     return gtm_buf_take(&out);
 }
 
@@ -126,12 +125,8 @@ bool kv_page_parse(const char *text, int64_t *ret_revision, struct kv_key *ret_f
     if (!digits || digits > 18 || text[digits] != '.')
         return false;
     const char *hex = text + digits + 1;
-    size_t len = strspn(hex, HEX);
-    if (!len || hex[len] || len % 2 || len / 2 > sizeof(ret_from->p))
+    if (!hex[0] || !gtm_hex_read(hex, ret_from->p, sizeof(ret_from->p), &ret_from->n))
         return false;
     *ret_revision = strtoll(text, NULL, 10);
-    ret_from->n = len / 2;
-    for (size_t i = 0; i < ret_from->n; i++)
-        ret_from->p[i] = (uint8_t)strtoul((const char[]){hex[2 * i], hex[2 * i + 1], 0}, NULL, 16);
     return true;
 }

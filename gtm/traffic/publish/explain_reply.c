@@ -5,6 +5,7 @@
  * but its bounds are checked all the same.
  */
 #include "dns/wire/record.h"
+#include "gtm/base/hex.h"
 #include "gtm/traffic/publish/explain_int.h"
 
 #include <ldns/ldns.h>
@@ -154,8 +155,7 @@ static void add_rdata(const struct gtm__explain *x, const struct record *r, stru
             shown.data[--shown.len] = '\0';
     } else {
         gtm_buf_addf(&shown, "\\# %u ", r->rdlen);
-        for (size_t i = 0; i < r->rdlen; i++)
-            gtm_buf_addf(&shown, "%02x", x->reply[r->rdata + i]);
+        gtm_hex_add(&shown, x->reply + r->rdata, r->rdlen);
     }
     gtm_json_add_str(out, "data", shown.data ? shown.data : "");
     gtm_buf_fini(&shown);
