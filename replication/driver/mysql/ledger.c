@@ -21,7 +21,8 @@ static bool connect_client(struct ms *ms, const struct repl_ledger_task *task)
     MYSQL *sql = ms->scan.sql;
     bool stands =
         sql && ms_same(sql->host, at) && sql->port == to->port && !ms_is_answered(&ms->scan, 0);
-    bool good = stands || ms_dial_as(ms, &ms->scan, MS_ACCOUNT, at, task->member, task->timeout_ms);
+    bool good =
+        stands || ms_dial_as(ms, &ms->scan, MS_ACCOUNT, at, NULL, task->member, task->timeout_ms);
     ms_set_timeout(ms, task->timeout_ms);
     return good;
 }

@@ -248,9 +248,9 @@ static inline const char *ms_name(const struct ms *ms)
 bool ms_connect(struct ms *ms, struct ms_link *link);
 /* Closes the link if it is open, and connects it to a member, with one of gtm's accounts and the
  * TLS of replication. `host` is the address to dial, and must not be NULL. `member`, an index into
- * the spec, gives only the port and the name for errors. */
+ * the spec, gives only the port and the name for errors. `schema` may be NULL. */
 bool ms_dial_as(struct ms *ms, struct ms_link *link, const char *account, const char *host,
-                int member, unsigned timeout_ms);
+                const char *schema, int member, unsigned timeout_ms);
 /* The same as MS_ACCOUNT, at the member's host. */
 bool ms_dial(struct ms *ms, struct ms_link *link, int member, unsigned timeout_ms);
 void ms_disconnect(struct ms_link *link);

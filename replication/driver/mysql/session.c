@@ -205,7 +205,7 @@ bool ms_connect(struct ms *ms, struct ms_link *link)
 }
 
 bool ms_dial_as(struct ms *ms, struct ms_link *link, const char *account, const char *host,
-                int member, unsigned timeout_ms)
+                const char *schema, int member, unsigned timeout_ms)
 {
     static const enum mysql_option options[MS_TLS_KEYS] = {
         MYSQL_OPT_SSL_ENFORCE, MYSQL_OPT_SSL_VERIFY_SERVER_CERT,
@@ -232,7 +232,7 @@ bool ms_dial_as(struct ms *ms, struct ms_link *link, const char *account, const 
         if (tls.values[key][0])
             mysql_options(link->sql, options[key],
                           key <= MS_SSL_VERIFY ? (const void *)&yes : tls.values[key]);
-    if (mysql_real_connect(link->sql, host, account, ms_password(ms).s, NULL, to->port, NULL, 0))
+    if (mysql_real_connect(link->sql, host, account, ms_password(ms).s, schema, to->port, NULL, 0))
         return true;
     fail_link(ms, link,
               ms_text("%s does not let %s in at %s port %u", to->name, account, host, to->port).s);
@@ -249,7 +249,7 @@ bool ms_dial_as(struct ms *ms, struct ms_link *link, const char *account, const 
 bool ms_dial(struct ms *ms, struct ms_link *link, int member, unsigned timeout_ms)
 {
     const char *host = ms->call->spec->members[member].host;
-    return ms_dial_as(ms, link, MS_ACCOUNT, host, member, timeout_ms);
+    return ms_dial_as(ms, link, MS_ACCOUNT, host, NULL, member, timeout_ms);
 }
 
 /* --- statements --- */

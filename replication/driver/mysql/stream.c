@@ -301,13 +301,18 @@ void ms_acknowledge_again(struct ms *ms, const struct repl_database *db)
     }
     struct ms_link link = {0};
     memcpy(request + 10, stream->source_file, sizeof(stream->source_file));
-    bool dialled = ms_dial_as(ms, &link, stream->user, stream->host, db->upstream, MS_READ_MS);
+    /* A thread pool that the waiting commits have stalled needs up to a second for each statement,
+     * so only one is awaited. */
+    bool dialled =
+        ms_dial_as(ms, &link, stream->user, stream->host, MS_ACK_SCHEMA, db->upstream, MS_READ_MS);
     ms_set_timeout(ms, MS_READ_MS);
-    if (dialled && ms_run(ms, &link, NULL, "USE " MS_ACK_SCHEMA) &&
+    bool ready =
+        dialled &&
         ms_run(ms, &link, NULL,
                "SET @rpl_semi_sync_slave = 1, @rpl_semi_sync_replica = 1, "
                "@mariadb_slave_capability = 4, @master_binlog_checksum = @@global.binlog_checksum, "
-               "@source_binlog_checksum = @@global.binlog_checksum"))
+               "@source_binlog_checksum = @@global.binlog_checksum");
+    if (ready)
         link.sql->methods->db_command(link.sql, COM_BINLOG_DUMP, (const char *)request,
                                       10 + strlen(stream->source_file), false, NULL);
     link.pending = true;
@@ -315,6 +320,6 @@ void ms_acknowledge_again(struct ms *ms, const struct repl_database *db)
     ms_set_timeout(ms, MS_READ_MS);
     ms->idle_ms = gtm_boot_ms();
     ms->ack_refused = link.error == MS_TOO_MANY_CONNECTIONS;
-    if (!ms->ack_refused)
+    if (ready || (!dialled && !ms->ack_refused)) /* a primary that is full or slow is asked soon */
         ms->repeat_ms = ms->repeat_ms < IDLE_MAX_MS / 2 ? 2 * ms->repeat_ms : IDLE_MAX_MS;
 }

@@ -2,6 +2,7 @@
 """What keeps new sessions out of MariaDB and MySQL, while the open ones notice nothing."""
 import concurrent.futures
 import contextlib
+import json
 import secrets
 
 import pymysql
@@ -98,6 +99,21 @@ def test_a_standby_gets_in_although_waiting_commits_hold_all_connections(group, 
     writer.wait(primary.address)
     assert (primary.pid() == pid) == agent_is_in
     primary.sql("SET GLOBAL max_connections = %s", limit)
+
+
+@long
+def test_a_new_voter_releases_the_commits_that_stall_a_thread_pool(group, writer):
+    """It has fetched them before it became a voter, so its stream does not acknowledge them."""
+    group.only_on("mariadb", "MySQL has no thread pool")
+    primary, (first, second) = group.primary(), group.standbys()
+    first.kill_host()
+    wait_for(lambda: json.loads(group.etcd.get(f"group/{GROUP}/sync"))["database"]["voters"] == [second.name], "the other one votes", WHOLE_S)
+    second.kill_host()
+    wait_for(lambda: is_full_after_a_write(primary), "the server is full", every_s=0)
+    first.start_host()
+    streams = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' AND USER = %s"
+    wait_for(lambda: primary.value(streams, f"gtm_voter_{first.name}"), "it is the voter", WHOLE_S, every_s=1)
+    writer.wait(primary.address, 20)
 
 
 @long
