@@ -9,11 +9,13 @@
 #include <poll.h>
 #include <stdio.h>
 
-#define UNUSED_MS 60000u /* a paused front has no connection that would show its use */
-#define RETRY_MS  5000u
-#define NEARBY_MS 10u /* a server in the same region agrees to TLS within that time */
-#define QUIET_MS  100u
-#define URGENT_MS 1000u
+#define UNUSED_MS   60000u /* a paused front has no connection that would show its use */
+#define RETRY_MS    5000u
+#define NEARBY_MS   10u /* a server in the same region agrees to TLS within that time */
+#define FRESH_MS    2u  /* too short for a new login to reach its handshake */
+#define FRESH_TRIES 5
+#define QUIET_MS    100u
+#define URGENT_MS   1000u
 
 uint64_t pgb_connected(const PGresult *pools, int row)
 {
@@ -223,14 +225,26 @@ static bool restart_idle_logins(const struct pgb_config *c, struct bouncer *b,
     return ok;
 }
 
+/* On a busy host, the list may be so old when the agent reads it that it lacks a handshake. */
+static PGresult *query_fresh_servers(struct bouncer *b)
+{
+    for (int tries = 1;; tries++) {
+        uint64_t asked_ms = pg_now_ms();
+        pg_set_timeout(&b->waits, 2 * URGENT_MS);
+        PGresult *servers = pgb_query(b, "SHOW SERVERS");
+        if (!servers || pg_now_ms() - asked_ms <= FRESH_MS || tries == FRESH_TRIES)
+            return servers;
+        PQclear(servers);
+    }
+}
+
 /* A reload frees the TLS settings that a handshake with a server reads at its end. */
 bool pgb_await_handshakes(const struct pgb_config *c, struct bouncer *b, bool urgent)
 {
     uint64_t began_ms = pg_now_ms();
     for (;; poll(NULL, 0, 1)) {
         uint64_t waited_ms = pg_now_ms() - began_ms;
-        pg_set_timeout(&b->waits, 2 * URGENT_MS);
-        PGresult *servers = pgb_query(b, "SHOW SERVERS");
+        PGresult *servers = query_fresh_servers(b);
         bool ok = servers != NULL, busy = false;
         for (int row = 0; ok && row < PQntuples(servers); row++) {
             const char *entry = pg_text(servers, row, "database");
