@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """What later versions of etcd do differently. No package has 3.7, so a relay gives an older server its answers."""
-import json
 import re
 
 import pytest
@@ -24,13 +23,8 @@ class Etcd37(Gateway):
         return re.sub(rb',"lease":"-?\d+"', lambda found: b" " * len(found[0]), data)
 
 
-def test_a_node_leads_and_a_restore_keeps_its_keys():
-    def get(*args):
-        return json.loads(etcd.ctl("get", *args, "-w", "json")).get("kvs", ())
-
-    def leased(*args):
-        return {kv["key"]: kv["create_revision"] for kv in get("/gtm/v1/node/", "--prefix", *args) if kv.get("lease")}
-
+def test_a_node_leads_and_a_restore_keeps_leased_keys():
+    """The leased key is the test's own, because a node gives up its lease when it sees a restore."""
     etcd = Etcd(1)
     with Etcd37(etcd.members[0].address) as relay:
         world = World(etcd=etcd)
@@ -38,11 +32,12 @@ def test_a_node_leads_and_a_restore_keeps_its_keys():
         node.write("node.yaml", node.node_text.replace(etcd.members[0].url, relay.url))
         with world:
             world.apply_all()
-            path, before = world.files / "store.snapshot", leased()
+            path, lease = world.files / "store.snapshot", etcd.ctl("lease", "grant", "600").split()[1]
             expect(node, "snapshot", "save", str(path))
+            etcd.ctl("put", "/gtm/v1/later/leased", "{}", "--lease", lease)
+            etcd.ctl("put", "/gtm/v1/later/plain", "{}")
             expect(node, "snapshot", "restore", str(path), "--yes", "--reason", "a try")
-            ended = get("/gtm/v1/store/id")[0]["mod_revision"]  # after that, the node takes a new lease by itself
-            assert before and ended > max(before.values()) and leased(f"--rev={ended}") == before
+            assert etcd.ctl("get", "/gtm/v1/later/", "--prefix", "--keys-only").split() == ["/gtm/v1/later/leased"]
 
 
 @long
