@@ -29,7 +29,8 @@ import time
 
 CORES = os.sched_getaffinity(0)
 BUSY_MAX = 0.85 * len(CORES)
-NEW_TEST_CORES = 0.5  # assumed until the average includes the test
+NEW_CLUSTER_CORES, NEW_TEST_CORES = 0.5, 0.25  # assumed until the average includes the test
+LIGHT_TEST_S = 30
 BACKGROUND_LABELS = {"sim", "lint", "fuzz"}
 IDLE, STALLS = (str(pathlib.Path(__file__).resolve().parent / name) for name in ("idle", "stalls.py"))
 CLEAN_UP_S = 30
@@ -57,6 +58,7 @@ class Test:
         self.background = bool(BACKGROUND_LABELS & set(properties.get("LABELS", [])))
         self.alone, self.cost = properties.get("RUN_SERIAL", False), properties.get("COST", 0)
         self.jobs, self.skip_code = properties.get("PROCESSORS", 1), properties.get("SKIP_RETURN_CODE")
+        self.cores = NEW_CLUSTER_CORES if self.jobs > 1 or self.cost > LIGHT_TEST_S else NEW_TEST_CORES
         self.timeout_s = int(properties.get("TIMEOUT", 1500)) * (10 if self.background else 1)
         self.stall_seed, self.output, self.began = stall_seed, None, None
 
@@ -93,7 +95,7 @@ def may_start(test, running, busy_cores, jobs, now):
         return len(others) < min(jobs, len(CORES))
     if any(each.alone for each in (test, *others)) or test.jobs + sum(other.jobs for other in others) > jobs:
         return False
-    return busy_cores + sum(NEW_TEST_CORES * math.exp((other.began - now) / averaging_s(others, now)) for other in others) < BUSY_MAX
+    return busy_cores + sum(other.cores * math.exp((other.began - now) / averaging_s(others, now)) for other in others) < BUSY_MAX
 
 
 def preload():
