@@ -31,6 +31,7 @@ from signed_servers import HASHED, MADE, UNSIGNED
 SCENARIOS = ["do-one", "do-many-ecs", "missing-nsec", "missing-nsec3", "load"]
 SAMPLE = 100
 LOADS = (0.5, 0.9, 1, 3)
+HALF_LOAD_ROUNDS = 8  # for each round of the other loads
 
 
 def flood(server, file, seconds, rate, *more):
@@ -145,6 +146,21 @@ class Bench(dnsbench.Bench):
                           ["server", "load", "offered/s", "which is", "answered/s", "lost %", "p50 µs", "p99 µs"], rows)
         judge_overload(self.report, medians[self.gtmd, 3]["offered_per_s"] / full[self.gtmd],
                        medians[self.gtmd, 3]["good_per_s"] / medians[self.gtmd, 1]["good_per_s"])
+        if knot := next((s for s in taking if type(s) is signed.Knot), None):
+            self.half_load(file, knot, full)
+
+    def half_load(self, file, knot, full):
+        """One pause of the machine decides a slice's p99, which so varies tenfold. A steady median needs many slices."""
+        cases = [(self.gtmd, full[self.gtmd] / 2), (knot, full[knot] / 2), (self.gtmd, full[knot] / 2)]
+        rounds = common.interleaved({case: lambda case=case: flood(case[0], file, self.seconds, case[1])["p99_us"] for case in cases},
+                                    HALF_LOAD_ROUNDS * self.options.pairs, "half load")
+        quartiles = [statistics.quantiles(rounds[case]) for case in cases]
+        for (s, rate), us in zip(cases, quartiles):
+            self.report.json(bench="dnssec-half-load", server=s.name, offered_per_s=rate, p99_us_quartiles=us)
+        self.report.table(f"DNSSEC: p99 in µs at half load, over {len(rounds[cases[0]])} slices", ["server", "offered/s", "25 %", "median", "75 %"],
+                          [[s.label, f"{rate:,.0f}", *(f"{q:.0f}" for q in us)] for (s, rate), us in zip(cases, quartiles)])
+        for what, own in ("half of each server's own rate", quartiles[0]), ("half of Knot's rate", quartiles[2]):
+            self.report.bar(f"p99 ÷ Knot's at {what}", f"{own[1] / quartiles[1][1]:.2f}", own[1] <= quartiles[1][1], "≤ 1")
 
     def run(self):
         only = self.options.scenario or SCENARIOS
