@@ -174,9 +174,10 @@ static void on_tick(void *arg)
         gtm_timer_start(feed->timer, SETTLE_MS);
         return;
     }
-    enum gtm_api_need need = newcomers || urgent != feed->urgent ? GTM_API_NEED_URGENT
-                             : mark != feed->mark                ? GTM_API_NEED_CHANGE
-                                                                 : GTM_API_NEED_NONE;
+    enum gtm_api_need need = newcomers                ? GTM_API_NEED_READER
+                             : urgent != feed->urgent ? GTM_API_NEED_URGENT
+                             : mark != feed->mark     ? GTM_API_NEED_CHANGE
+                                                      : GTM_API_NEED_NONE;
     if (gtm_api_throttle_is_due(&feed->throttle, now_ms, need)) {
         feed->mark = mark;
         feed->urgent = urgent;

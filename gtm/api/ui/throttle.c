@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#define READER_SHARE  3
 #define BUSY_SHARE    25
 #define POLL_SHARE    800
 #define ALLOWED_SHARE 250
@@ -21,6 +22,8 @@ bool gtm_api_throttle_is_due(const struct gtm_api_throttle *throttle, uint64_t n
 {
     if (gtm_api_throttle_beat_due(throttle, now_ms))
         return true;
+    if (need == GTM_API_NEED_READER)
+        return now_ms >= throttle->reader_ms;
     if (now_ms < throttle->free_ms)
         return false;
     if (need == GTM_API_NEED_NONE)
@@ -42,6 +45,7 @@ void gtm_api_throttle_note_round(struct gtm_api_throttle *throttle, uint64_t now
         now_ms + SAVED_MS + GTM_API_THROTTLE_BEAT_MS; /* a storm is not paid off for hours */
     throttle->paid_ms = paid_ms < latest_ms ? paid_ms : latest_ms;
     throttle->free_ms = now_ms + at_least(round->to_all ? GTM_API_THROTTLE_GAP_MS : 0, rest_ms);
+    throttle->reader_ms = now_ms + cost_us * READER_SHARE / 1000;
     throttle->poll_ms =
         now_ms + at_least(GTM_API_THROTTLE_POLL_MS, round->making_us * POLL_SHARE / 1000);
     if (round->to_all)

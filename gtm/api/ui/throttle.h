@@ -7,6 +7,7 @@
  *  - Building and sending have a budget of 4 ms a second, of which 60 ms can be saved up. After a
  *    change, the overview is built as soon as some budget is left.
  *  - An urgent change does not wait for the budget, but takes at most 1/25 of the time.
+ *  - A new reader, who sees nothing until then, waits only so that this takes at most a third.
  *  - Changes that raise no event (most problems) are polled for with 1/800 of the time, while most
  *    of the budget is left.
  *  - The overview is sent when it has changed, and otherwise every GTM_API_THROTTLE_BEAT_MS.
@@ -28,13 +29,15 @@
 struct gtm_api_throttle {
     /* The earliest next build, the earliest next poll, and the time of the next heartbeat. */
     uint64_t free_ms, poll_ms, beat_ms;
-    uint64_t paid_ms; /* when the budget will be full again */
+    uint64_t reader_ms; /* the earliest next build for a new reader */
+    uint64_t paid_ms;   /* when the budget will be full again */
 };
 /* What the caller knows to have happened since the last build. */
 enum gtm_api_need {
     GTM_API_NEED_NONE = 0,
     GTM_API_NEED_CHANGE,
-    GTM_API_NEED_URGENT /* a region, group or operation has changed, or a new reader waits */
+    GTM_API_NEED_URGENT, /* a region, group or operation has changed */
+    GTM_API_NEED_READER  /* a new reader waits */
 };
 /* Returns whether to build the overview now. If so, call gtm_api_throttle_note_round afterwards. */
 bool gtm_api_throttle_is_due(const struct gtm_api_throttle *throttle, uint64_t now_ms,

@@ -3,7 +3,7 @@
 import pytest
 
 from browser import LOOKS, chromium, gtmctl_ui
-from drill_list import ADDRESSES, INTENT
+from drill_list import ADDRESSES, INTENT, NOW
 from drill_world import begin, end, reach
 from harness import ZONE, gtmd, health_of, wait_for, webs
 from lengths import LONG, long
@@ -78,3 +78,17 @@ def test_overview_and_names_say_that_it_is_a_drill(node, page):
     page.look("drill-names")
     node.post("/drills/abort", {})
     end(node, run, "ABORTED")
+
+
+@long
+def test_a_long_table_draws_its_first_rows_and_the_chosen_one():
+    month = (NOW.month + 5) % 12 + 1
+    intent = INTENT[:INTENT.index("drills:")] + "drills:\n" + "".join(
+        f"  - {{name: d{n:03}, level: evaluate, with: {{region: eu-west}}, schedule: '0 {n % 24} {1 + n // 24} {month} *'}}\n" for n in range(201))
+    with gtmd(intent, zones={"example.com.zone": ZONE}) as node, chromium() as page, gtmctl_ui("--socket", node.socket) as link:
+        page.open(link)
+        page.go("#/drills?drill=d200")
+        page.sees("d049.*d200", ".drills")
+        assert len(page.texts(".drills .row-button")) == 51
+        page.click("Show all 201 rows")
+        wait_for(lambda: len(page.texts(".drills .row-button")) == 201, "all rows are drawn")

@@ -2,7 +2,11 @@
 //
 // Tables. A phone lays their rows out as grids, and then browsers forget what a table is: so every part says its role.
 import {type ComponentChildren, Fragment, type JSX} from 'preact';
+import {useState} from 'preact/hooks';
 import {useSteady} from './hooks.ts';
+
+const ROWS_MAX = 200; // a longer table would take a second to draw
+const ROWS_FIRST = 50;
 
 export interface Column<T> {
   title: string;
@@ -42,7 +46,9 @@ function Cells<T>({columns, item}: {columns: Column<T>[]; item: T}): JSX.Element
 }
 
 export function Table<T>({caption, class: kind, columns, items, keyOf, chosen, detail, head}: Props<T>): JSX.Element {
-  const {rows, box} = useSteady(items, keyOf);
+  const [all, setAll] = useState(false);
+  const drawn = all || items.length <= ROWS_MAX ? items : items.filter((item, i) => i < ROWS_FIRST || keyOf(item) === chosen);
+  const {rows, box} = useSteady(drawn, keyOf);
   const wide = kind.includes('matrix');
   return (
     <div class="scroll" ref={box} {...(wide ? {tabIndex: 0, role: 'region' as const, 'aria-label': caption} : {})}>
@@ -86,6 +92,11 @@ export function Table<T>({caption, class: kind, columns, items, keyOf, chosen, d
           })}
         </tbody>
       </table>
+      {drawn.length < items.length ? (
+        <button class="quiet-button" type="button" onClick={() => setAll(true)}>
+          Show all {items.length} rows
+        </button>
+      ) : null}
     </div>
   );
 }

@@ -53,6 +53,15 @@ static void a_storm_takes_a_small_share(void **state)
                      12); /* the sign of life comes all the same */
 }
 
+static void new_readers_wait_little_and_take_at_most_a_third(void **state)
+{
+    struct gtm_api_throttle pace = {0};
+    gtm_api_throttle_note_round(&pace, 1000, &(struct gtm_api_round){150000, 0, true});
+    assert_false(gtm_api_throttle_is_due(&pace, 1449, GTM_API_NEED_READER));
+    assert_true(gtm_api_throttle_is_due(&pace, 1450, GTM_API_NEED_READER));
+    assert_false(gtm_api_throttle_is_due(&pace, 4000, GTM_API_NEED_URGENT));
+}
+
 static void small_changes_keep_to_the_allowance(void **state)
 {
     for (uint64_t sending_us = 1000; sending_us <= 16000; sending_us *= 2)
@@ -108,6 +117,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_calm_day_has_only_its_beat),
         cmocka_unit_test(a_storm_takes_a_small_share),
+        cmocka_unit_test(new_readers_wait_little_and_take_at_most_a_third),
         cmocka_unit_test(small_changes_keep_to_the_allowance),
         cmocka_unit_test(a_change_after_a_look_does_not_wait),
         cmocka_unit_test(clocks_and_rates_are_no_news),
