@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /health/votes: endpoints, with what each vantage region says of them. The loop's thread gathers
- * one page; its histories are written out, and all is printed, beside the loop. See
+ * /health/votes: endpoints, with what each vantage region says of them. A page is
+ * small enough to be printed on the loop's thread. See
  * deploy/openapi.yaml.
  */
 #include "gtm/api/handlers.h"
@@ -18,23 +18,14 @@
 
 #define LIMIT_DEFAULT  200
 #define LIMIT_MAX      1000
-#define INLINE_ROWS    30
+#define SMALL_PAGE     30     /* a larger one takes turns with other large answers */
 #define CHECKS_SHOWN   16     /* of one endpoint */
 #define VOTES_READ_MAX 100000 /* a page with hundreds of vantages or monitors ends earlier */
 
-struct row {
-    struct gtm_json *item;
-    struct gtm_history_step history[GTM_HISTORY_STEPS];
-};
-
-struct votes_job {
-    uint64_t revision, total;
+struct page {
+    uint64_t total, count;
     uint64_t next; /* 0: there is no more */
-    int64_t until_ms;
-    bool with_history;
-    struct gtm_json *vantages;
-    struct row *rows;
-    size_t count;
+    struct gtm_buf items;
 };
 
 struct asking {
@@ -43,7 +34,7 @@ struct asking {
     struct gtm_api_page page;
 };
 
-/* --- on the loop's thread --- */
+/* --- an endpoint --- */
 
 static struct gtm_json *vantages_json(const struct gtm_ballots *ballots)
 {
@@ -177,37 +168,7 @@ static struct gtm_json *endpoint_json(const struct gtm_api_parts *d, size_t p, s
     return one;
 }
 
-/* `after` is a place among all endpoints, so that a page begins where the one before ended although
- * others have become well meanwhile. */
-static void gather(struct votes_job *job, const struct gtm_api_parts *d, const struct asking *ask,
-                   struct gtm_ballots *ballots)
-{
-    const struct gtm_facts *facts = gtm_api_facts(d);
-    size_t votes_read = 0;
-    for (size_t p = ask->first; p < ask->end; p++) {
-        for (size_t e = 0; e < facts->intent->pools[p].endpoints_count; e++) {
-            size_t at = facts->base[p] + e;
-            if (ask->only_unwell && !gtm_facts_unwell(facts, p, e))
-                continue;
-            job->total++;
-            if (at < ask->page.after || job->next)
-                continue;
-            if (job->count == ask->page.limit || votes_read > VOTES_READ_MAX) {
-                job->next = at;
-                continue;
-            }
-            const struct gtm_ballot *ballot = gtm_ballots_count(ballots, p, e);
-            struct row *row = &job->rows[job->count++];
-            row->item = endpoint_json(d, p, e);
-            add_ballot(row->item, ballots, ballot);
-            if (ask->with_history)
-                gtm_history_read(d->history, at, row->history);
-            votes_read += ballot->votes_read;
-        }
-    }
-}
-
-/* --- beside it --- */
+/* --- a page --- */
 
 /* Four places: a second of half an hour still shows. */
 static double share_of(unsigned part_s, unsigned known_s)
@@ -234,10 +195,10 @@ static void print_history(struct gtm_buf *out, const struct gtm_history_step *st
     gtm_buf_addc(out, ']');
 }
 
-/* The object without its closing brace. */
-static void print_open(struct gtm_buf *out, const struct gtm_json *object)
+/* Prints the object without its closing brace, and frees it. */
+static void print_open(struct gtm_buf *out, struct gtm_json *object)
 {
-    char *text = gtm_json_print(object, false);
+    char *text = gtm_json_take(object);
     if (text)
         gtm_buf_add(out, text, strlen(text) - 1);
     else
@@ -245,44 +206,60 @@ static void print_open(struct gtm_buf *out, const struct gtm_json *object)
     gtm_free(text);
 }
 
-static char *votes_build(void *arg)
+/* `after` is a place among all endpoints, so that a page begins where the one before ended although
+ * others have become well meanwhile. */
+static void gather(struct page *page, const struct gtm_api_parts *d, const struct asking *ask,
+                   struct gtm_ballots *ballots)
 {
-    struct votes_job *job = arg;
-    struct gtm_buf out = {0};
+    const struct gtm_facts *facts = gtm_api_facts(d);
+    struct gtm_history_step history[GTM_HISTORY_STEPS];
+    size_t votes_read = 0;
+    for (size_t p = ask->first; p < ask->end; p++) {
+        for (size_t at = facts->base[p], e = 0; e < facts->intent->pools[p].endpoints_count;
+             e++, at++) {
+            if (ask->only_unwell && !gtm_facts_unwell(facts, p, e))
+                continue;
+            page->total++;
+            if (at < ask->page.after || page->next)
+                continue;
+            if (page->count == ask->page.limit || votes_read > VOTES_READ_MAX) {
+                page->next = at;
+                continue;
+            }
+            const struct gtm_ballot *ballot = gtm_ballots_count(ballots, p, e);
+            struct gtm_json *item = endpoint_json(d, p, e);
+            add_ballot(item, ballots, ballot);
+            votes_read += ballot->votes_read;
+            gtm_buf_adds(&page->items, page->count++ ? "," : "");
+            print_open(&page->items, item);
+            if (ask->with_history)
+                gtm_history_read(d->history, at, history);
+            print_history(&page->items, ask->with_history ? history : NULL);
+            gtm_buf_addc(&page->items, '}');
+        }
+    }
+}
+
+static char *print_page(const struct gtm_api_parts *d, const struct asking *ask,
+                        struct gtm_ballots *ballots)
+{
+    struct page page = {0};
+    gather(&page, d, ask, ballots);
+    struct gtm_buf out = {.failed = page.items.failed};
     struct gtm_json *head = gtm_json_object();
     gtm_json_add_str(head, "apiVersion", "gtm/v1");
     gtm_json_add_str(head, "kind", "VoteList");
-    gtm_json_add_i64(head, "revision", (int64_t)job->revision);
-    gtm_json_add(head, "vantages", job->vantages);
-    job->vantages = NULL;
-    gtm_json_add_i64(head, "total", (int64_t)job->total);
-    gtm_json_add_num_if(head, "next", job->next, (double)job->next);
-    gtm_json_add_time(head, "history_until", job->until_ms);
+    gtm_json_add_i64(head, "revision", (int64_t)gtm_publisher_revision(d->publisher));
+    gtm_json_add(head, "vantages", vantages_json(ballots));
+    gtm_json_add_i64(head, "total", (int64_t)page.total);
+    gtm_json_add_num_if(head, "next", page.next, (double)page.next);
+    gtm_json_add_time(head, "history_until", gtm_history_until_ms(d->history));
     print_open(&out, head);
-    gtm_json_free(head);
     gtm_buf_adds(&out, ",\"items\":[");
-    for (size_t i = 0; i < job->count; i++) {
-        gtm_buf_adds(&out, i ? "," : "");
-        print_open(&out, job->rows[i].item);
-        print_history(&out, job->with_history ? job->rows[i].history : NULL);
-        gtm_buf_addc(&out, '}');
-        gtm_json_free(job->rows[i].item);
-        job->rows[i].item = NULL;
-    }
+    gtm_buf_add(&out, page.items.data, page.items.len);
     gtm_buf_adds(&out, "]}");
-    char *text = gtm_buf_take(&out);
-    gtm_buf_fini(&out);
-    return text;
-}
-
-static void votes_fini(void *arg)
-{
-    struct votes_job *job = arg;
-    for (size_t i = 0; i < job->count; i++)
-        gtm_json_free(job->rows[i].item);
-    gtm_json_free(job->vantages);
-    gtm_free(job->rows);
-    gtm_free(job);
+    gtm_buf_fini(&page.items);
+    return gtm_buf_take(&out);
 }
 
 /* --- the request --- */
@@ -312,7 +289,7 @@ void gtm_api_get_votes(struct gtm_api_req *req)
     const struct gtm_api_parts *d = gtm_api_parts(req);
     const struct gtm_facts *facts = gtm_api_facts(d);
     struct asking ask = {0};
-    bool big = facts->endpoints > INLINE_ROWS;
+    bool big = facts->endpoints > SMALL_PAGE;
     if (!read_asking(req, facts->intent, &ask) || (big && !gtm_api_large(req)))
         return;
     struct gtm_ballots *ballots = gtm_ballots_open(
@@ -322,22 +299,7 @@ void gtm_api_get_votes(struct gtm_api_req *req)
                                    .facts = facts,
                                    .engine = d->health,
                                    .region = d->now->node->region});
-    struct votes_job *job = gtm_calloc(1, sizeof(*job));
-    if (job)
-        job->rows = gtm_calloc(ask.page.limit, sizeof(*job->rows));
-    if (!ballots || !job || !job->rows) {
-        gtm_ballots_close(ballots);
-        if (job)
-            votes_fini(job);
-        gtm_api_problem(req, 500, "internal", "out of memory");
-        return;
-    }
     gtm_history_look(d->history, facts);
-    job->revision = gtm_publisher_revision(d->publisher);
-    job->until_ms = gtm_history_until_ms(d->history);
-    job->with_history = ask.with_history;
-    job->vantages = vantages_json(ballots);
-    gather(job, d, &ask, ballots);
+    gtm_api_text(req, 200, "application/json", ballots ? print_page(d, &ask, ballots) : NULL);
     gtm_ballots_close(ballots);
-    gtm_api_build(req, big, votes_build, votes_fini, job);
 }
