@@ -6,6 +6,7 @@
 
 #include <stdatomic.h>
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 static _Atomic int64_t test_offset_ms;
@@ -81,12 +82,18 @@ const char *gtm_time_format(int64_t wall_ms, char out[GTM_TIME_TEXT_BYTES])
     time_t when = (time_t)seconds;
     struct tm tm;
     /* RFC 3339 has four digits for the year. */
-    if (!gmtime_r(&when, &tm) || tm.tm_year < -1900 || tm.tm_year > 9999 - 1900)
+    if (!gmtime_r(&when, &tm) || tm.tm_year < -1900 || tm.tm_year > 9999 - 1900) {
         snprintf(out, GTM_TIME_TEXT_BYTES, "out-of-range");
-    else
-        snprintf(out, GTM_TIME_TEXT_BYTES, "%04u-%02u-%02uT%02u:%02u:%02u.%03uZ",
-                 (unsigned)(tm.tm_year + 1900) % 10000, (unsigned)(tm.tm_mon + 1) % 100,
-                 (unsigned)tm.tm_mday % 100, (unsigned)tm.tm_hour % 100, (unsigned)tm.tm_min % 100,
-                 (unsigned)tm.tm_sec % 100, (unsigned)ms % 1000);
+        return out;
+    }
+    /* Long lists have a time or two in each item, and printf takes ten times as long. */
+    const int fields[] = {tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday, tm.tm_hour,
+                          tm.tm_min,         tm.tm_sec,     (int)ms};
+    static const char zero[] = "0000-00-00T00:00:00.000Z";
+    static const unsigned char last_digits[] = {3, 6, 9, 12, 15, 18, 22};
+    memcpy(out, zero, sizeof(zero));
+    for (size_t i = 0; i < sizeof(last_digits); i++)
+        for (int at = last_digits[i], left = fields[i]; left > 0; left /= 10)
+            out[at--] = (char)('0' + left % 10);
     return out;
 }

@@ -8,6 +8,7 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/base/fs.h"
+#include "gtm/base/json_lasting.h"
 #include "gtm/base/json_scan.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
@@ -18,11 +19,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
-#define TYPE_MASK   0xff
-#define INCOMPLETE  (1 << 20) /* our own bit in cJSON's type; cJSON itself uses the lowest ten */
-#define PACKED      (1 << 21) /* the root of a struct packed */
-#define BLOCK_BYTES 65536u
+#define TYPE_MASK     0xff
+#define INCOMPLETE    (1 << 20) /* our own bit in cJSON's type; cJSON itself uses the lowest ten */
+#define PACKED        (1 << 21) /* the root of a struct packed */
+#define BLOCK_BYTES   65536u
+#define LASTING_BYTES (1u << 30)
 
 struct block {
     struct block *next;
@@ -38,13 +41,35 @@ struct packed {
 
 static pthread_once_t hooks_once = PTHREAD_ONCE_INIT;
 static _Thread_local struct packed *packing; /* takes what cJSON allocates; mostly NULL */
+static struct {
+    char *start;
+    size_t used, bytes;
+} lasting; /* see json_lasting.h */
+
+void gtm_json_keep_until_exit(void)
+{
+    if (lasting.start)
+        return;
+    void *region = mmap(NULL, LASTING_BYTES, PROT_READ | PROT_WRITE,
+                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (region == MAP_FAILED)
+        return;
+    madvise(region, LASTING_BYTES, MADV_HUGEPAGE);
+    lasting.start = region;
+    lasting.bytes = LASTING_BYTES;
+}
 
 static void *allocate(size_t bytes)
 {
     struct packed *p = packing;
+    size_t aligned = bytes + -bytes % _Alignof(cJSON);
+    if (aligned < lasting.bytes - lasting.used) {
+        lasting.used += aligned;
+        return lasting.start + lasting.used - aligned;
+    }
     if (!p)
         return gtm_malloc(bytes);
-    bytes += -bytes % _Alignof(cJSON);
+    bytes = aligned;
     if (bytes > p->left) {
         size_t room = bytes > BLOCK_BYTES ? bytes : BLOCK_BYTES;
         struct block *block = gtm_malloc(sizeof(*block) + room);
@@ -60,7 +85,7 @@ static void *allocate(size_t bytes)
 
 static void release(void *ptr)
 {
-    if (!packing)
+    if (!packing && (uintptr_t)ptr - (uintptr_t)lasting.start >= lasting.used)
         gtm_free(ptr);
 }
 
@@ -321,7 +346,7 @@ static cJSON *new_node(int type, const char *key, const char *text, double numbe
 {
     size_t key_bytes = key ? strlen(key) + 1 : 0, text_bytes = text ? strlen(text) + 1 : 0;
     ready();
-    cJSON *item = gtm_malloc(sizeof(*item) + key_bytes + text_bytes);
+    cJSON *item = allocate(sizeof(*item) + key_bytes + text_bytes);
     if (!item)
         return NULL;
     char *rest = (char *)(item + 1);

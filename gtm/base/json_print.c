@@ -114,19 +114,35 @@ static void newline(struct gtm_buf *buf, bool pretty, unsigned depth)
         gtm_buf_add(buf, "  ", 2);
 }
 
+/* Most keys and texts are short and plain, and are appended in one piece with their quotes. */
+static void print_text(struct gtm_buf *buf, const char *s, bool is_key)
+{
+    char text[64];
+    size_t len = strlen(s);
+    if (len > sizeof(text) - 3 || base__json_plain(s, len) < len) {
+        gtm_json_quote(buf, s, len);
+        gtm_buf_add(buf, ":", is_key);
+        return;
+    }
+    text[0] = text[len + 1] = '"';
+    memcpy(text + 1, s, len);
+    text[len + 2] = ':';
+    gtm_buf_add(buf, text, len + 2 + is_key);
+}
+
 static bool print_value(struct gtm_buf *buf, const struct gtm_json *value, bool pretty,
                         unsigned depth);
 
 static bool print_items(struct gtm_buf *buf, const struct gtm_json *value, bool pretty,
                         unsigned depth)
 {
+    bool is_object = gtm_json_type(value) == GTM_JSON_OBJECT;
     for (const struct gtm_json *child = gtm_json_first(value); child;) {
         newline(buf, pretty, depth + 1);
-        if (gtm_json_type(value) == GTM_JSON_OBJECT) {
-            const char *key = gtm_json_key(child);
-            gtm_json_quote(buf, key, strlen(key));
-            gtm_buf_adds(buf, pretty ? ": " : ":");
-        }
+        if (is_object)
+            print_text(buf, gtm_json_key(child), true);
+        if (is_object && pretty)
+            gtm_buf_addc(buf, ' ');
         if (!print_value(buf, child, pretty, depth + 1))
             return false;
         child = gtm_json_next(child);
@@ -141,7 +157,6 @@ static bool print_value(struct gtm_buf *buf, const struct gtm_json *value, bool 
 {
     if (base__json_is_incomplete(value) || depth > PRINT_MAX_DEPTH)
         return false;
-    const char *s;
     enum gtm_json_type type = gtm_json_type(value);
     switch (type) {
     case GTM_JSON_BOOL:
@@ -151,8 +166,7 @@ static bool print_value(struct gtm_buf *buf, const struct gtm_json *value, bool 
         print_number(buf, value);
         return true;
     case GTM_JSON_STRING:
-        s = gtm_json_as_str(value);
-        gtm_json_quote(buf, s, strlen(s));
+        print_text(buf, gtm_json_as_str(value), false);
         return true;
     case GTM_JSON_ARRAY:
     case GTM_JSON_OBJECT:

@@ -18,7 +18,7 @@
 
 #define NUMBER_MAX   63 /* characters; cJSON reads no longer ones */
 #define EXACT_DIGITS 15 /* integers up to here are exact in a double */
-#define LINEAR_KEYS  16 /* objects with more keys get a hash map */
+#define LINEAR_KEYS  48 /* objects with more keys get a hash map */
 
 struct key {
     size_t offset, len; /* in scan.keys_text, unescaped */

@@ -27,3 +27,13 @@ void gtm_str_append(char *out, size_t out_bytes, const char *fmt, ...)
     size_t len = strlen(out);
     GTM_VSNPRINTF(out + len, out_bytes - len, fmt);
 }
+
+bool gtm_str_path(char *out, size_t out_bytes, const char *const *parts)
+{
+    for (char *at = out, *end = out + out_bytes; (at = memccpy(at, *parts, 0, (size_t)(end - at)));
+         at[-1] = '/')
+        if (!*++parts)
+            return true;
+    out[out_bytes - 1] = '\0';
+    return false;
+}

@@ -20,6 +20,13 @@ bool gtm_str_skip(const char **s, char c);
 /* As snprintf, but behind the text that out holds. */
 void gtm_str_append(char *out, size_t out_bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
 
+/* Joins the parts, up to the first NULL, with slashes. Returns false if that is cut to fit. It is
+ * for keys that are made for each of many items, where snprintf would cost more than the look-up.
+ */
+bool gtm_str_path(char *out, size_t out_bytes, const char *const *parts);
+#define GTM_STR_PATH(out, out_bytes, ...) \
+    gtm_str_path(out, out_bytes, (const char *const[]){__VA_ARGS__, NULL})
+
 /* In a function whose parameters end in `fmt, ...`: formats them into out, as snprintf would. It
  * is a macro because only that function can call va_start. */
 #define GTM_VSNPRINTF(out, out_bytes, fmt)     \

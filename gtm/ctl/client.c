@@ -5,9 +5,11 @@
 #include "gtm/ctl/client.h"
 
 #include "gtm/base/buf.h"
+#include "gtm/base/json_lasting.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
 #include "gtm/base/url.h"
+#include "gtm/ctl/commands.h"
 #include "gtm/ctl/login.h"
 #include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
@@ -24,6 +26,7 @@
 #define REPLY_MAX_BYTES  GTM_JSON_MAX_BYTES
 #define PATH_MAX_BYTES   8192
 #define FIRST_BODY_BYTES 32768 /* see perform */
+#define LARGE_BODY_BYTES (256u << 10)
 #define REPEAT_FOR_MS    10000u
 #define REPEAT_EVERY_MS  250
 #define NO_ROUTE         "there is nothing at " /* gtmd has no code of its own for that */
@@ -490,6 +493,10 @@ static int request(struct ctl *ctl, const char *method, char *path, const char *
     if (sending != NULL)
         sending->status = r.status;
 
+    /* A command with a function of its own may run for ever. */
+    if (r.body.len >= LARGE_BODY_BYTES && ctl->watch_ms == 0 && ctl->command != NULL &&
+        ctl->command->run == NULL)
+        gtm_json_keep_until_exit();
     if (rc == CTL_OK) {
         struct gtm_json *root =
             gtm_json_parse(r.body.data != NULL ? r.body.data : "", r.body.len, &err);

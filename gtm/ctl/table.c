@@ -195,7 +195,8 @@ static void add_cell(struct gtm_buf *out, const struct ctl_column *col, const st
 #define FLOW_MIN 30 /* columns for a sentence in the row */
 
 struct grid {
-    char **cells; /* rows × columns; the first row has the headings */
+    struct gtm_buf texts; /* of all cells, each with its NUL */
+    size_t *starts;       /* in texts, of rows × columns; the first row has the headings */
     size_t rows, columns;
     const struct ctl_column *shown[CTL_COLUMNS_MAX];
     size_t widths[CTL_COLUMNS_MAX];
@@ -204,14 +205,25 @@ struct grid {
     size_t flowing;              /* the last one, folded; 0 = none */
 };
 
-static void grid_set(struct grid *g, size_t row, size_t column, struct gtm_buf *cell)
+static const char *cell_at(const struct grid *g, size_t row, size_t column)
 {
-    char *text = gtm_buf_take(cell);
-    size_t width = text != NULL ? ctl_width(text) : 0;
+    return g->texts.data + g->starts[row * g->columns + column];
+}
 
-    g->cells[row * g->columns + column] = text;
-    if (width > g->widths[column])
-        g->widths[column] = width;
+/* Without an item, it adds the headings. */
+static void add_row(struct grid *g, size_t row, const struct gtm_json *item)
+{
+    for (size_t c = 0; c < g->columns && !g->texts.failed; c++) {
+        g->starts[row * g->columns + c] = g->texts.len;
+        if (item != NULL)
+            add_cell(&g->texts, g->shown[c], item);
+        else
+            gtm_buf_adds(&g->texts, g->shown[c]->heading);
+        gtm_buf_addc(&g->texts, 0);
+        size_t width = g->texts.failed ? 0 : ctl_width(cell_at(g, row, c));
+        if (width > g->widths[c])
+            g->widths[c] = width;
+    }
 }
 
 /* Of what is in the row. */
@@ -285,7 +297,7 @@ static void print_row(const struct ctl *ctl, struct gtm_buf *out, const struct g
     while (g->below[last])
         last--;
     for (size_t c = 0; c <= last; c++) {
-        const char *text = g->cells[r * g->columns + c];
+        const char *text = cell_at(g, r, c);
         size_t width = ctl_width(text), pad = g->widths[c] > width ? g->widths[c] - width : 0;
         if (g->below[c])
             continue;
@@ -334,7 +346,7 @@ static void print_below(struct gtm_buf *out, const struct grid *g, size_t r)
 
     for (int sentences = 0; sentences < 2; sentences++) {
         for (size_t c = 1; c < g->columns; c++) {
-            const char *text = g->cells[r * g->columns + c];
+            const char *text = cell_at(g, r, c);
             if (!g->below[c] || (g->shown[c]->kind >= CTL_COL_LINE) != (sentences > 0) ||
                 strcmp(text, "-") == 0 ||
                 (g->shown[c]->kind == CTL_COL_COUNTS && strcmp(text, "0") == 0))
@@ -352,12 +364,8 @@ static void print_below(struct gtm_buf *out, const struct grid *g, size_t r)
 static void grid_print(const struct ctl *ctl, struct gtm_buf *out, const struct grid *g,
                        size_t first)
 {
-    for (size_t i = first * g->columns; i < g->rows * g->columns; i++)
-        if (g->cells[i] == NULL) {
-            out->failed = true;
-            return;
-        }
-    for (size_t r = first; r < g->rows; r++) {
+    out->failed |= g->texts.failed;
+    for (size_t r = first; r < g->rows && !out->failed; r++) {
         print_row(ctl, out, g, r);
         if (r > 0)
             print_below(out, g, r);
@@ -375,28 +383,19 @@ static void add_table(const struct ctl *ctl, struct gtm_buf *out, const struct g
             g.shown[g.columns++] = &columns[i];
     if (g.columns == 0)
         return;
-    g.cells = gtm_calloc(g.rows * g.columns + 1, sizeof(char *));
-    if (g.cells == NULL) {
+    g.starts = gtm_calloc(g.rows * g.columns, sizeof(*g.starts));
+    if (g.starts == NULL) {
         out->failed = true;
         return;
     }
-    for (size_t c = 0; !ctl->no_headers && c < g.columns; c++) {
-        struct gtm_buf cell = {0};
-        gtm_buf_adds(&cell, g.shown[c]->heading);
-        grid_set(&g, 0, c, &cell);
-    }
-    for (const struct gtm_json *item = gtm_json_first(items); item != NULL;
-         item = gtm_json_next(item), row++)
-        for (size_t c = 0; c < g.columns; c++) {
-            struct gtm_buf cell = {0};
-            add_cell(&cell, g.shown[c], item);
-            grid_set(&g, row, c, &cell);
-        }
+    if (!ctl->no_headers)
+        add_row(&g, 0, NULL);
+    EACH_ITEM(item, items)
+        add_row(&g, row++, item);
     grid_fit(&g);
     grid_print(ctl, out, &g, ctl->no_headers ? 1 : 0);
-    for (size_t i = 0; i < g.rows * g.columns; i++)
-        gtm_free(g.cells[i]);
-    gtm_free(g.cells);
+    gtm_buf_fini(&g.texts);
+    gtm_free(g.starts);
 }
 
 void ctl_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items,

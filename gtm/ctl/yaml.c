@@ -22,7 +22,7 @@ static bool plain(const char *s)
         if (!isalnum((unsigned char)*p) && strchr("-_./", *p) == NULL)
             return false;
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-        if (strcasecmp(s, words[i]) == 0)
+        if ((s[0] | 0x20) == words[i][0] && strcasecmp(s, words[i]) == 0)
             return false;
     return true;
 }
@@ -35,11 +35,19 @@ static void add_text(struct gtm_buf *out, const char *s)
         gtm_json_quote(out, s, strlen(s)); /* escapes what YAML folds or forbids, too */
 }
 
+static void add_indent(struct gtm_buf *out, unsigned indent)
+{
+    static const char blanks[] = "                ";
+    for (unsigned n; (n = indent < strlen(blanks) ? indent : (unsigned)strlen(blanks)) > 0;
+         indent -= n)
+        gtm_buf_add(out, blanks, n);
+}
+
 static bool is_block(const struct gtm_json *v)
 {
     enum gtm_json_type type = gtm_json_type(v);
 
-    return (type == GTM_JSON_OBJECT || type == GTM_JSON_ARRAY) && gtm_json_count(v) > 0;
+    return (type == GTM_JSON_OBJECT || type == GTM_JSON_ARRAY) && gtm_json_first(v) != NULL;
 }
 
 static void add_leaf(struct gtm_buf *out, const struct gtm_json *v)
@@ -78,11 +86,12 @@ static void add_element(struct gtm_buf *out, const struct gtm_json *v, unsigned 
 {
     bool inner_list = gtm_json_type(v) == GTM_JSON_ARRAY && is_block(v);
 
-    gtm_buf_addf(out, "%*s-%s", (int)indent, "", inner_list ? "\n" : " ");
+    add_indent(out, indent);
+    gtm_buf_adds(out, inner_list ? "-\n" : "- ");
     if (gtm_json_type(v) == GTM_JSON_OBJECT && is_block(v)) {
         EACH_ITEM(m, v) {
             if (m != gtm_json_first(v))
-                gtm_buf_addf(out, "%*s", (int)indent + 2, "");
+                add_indent(out, indent + 2);
             add_member(out, m, indent + 2);
         }
     } else if (inner_list) {
@@ -106,7 +115,7 @@ void ctl_yaml(struct gtm_buf *out, const struct gtm_json *value, unsigned indent
             add_element(out, v, indent);
             continue;
         }
-        gtm_buf_addf(out, "%*s", (int)indent, "");
+        add_indent(out, indent);
         add_member(out, v, indent);
     }
 }

@@ -7,6 +7,7 @@
 
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/coord/store_etcd.h"
 #include "replication/core/checks/age.h"
 #include "replication/core/documents/documents.h"
@@ -60,8 +61,9 @@ struct reading {
 const char *repl_key(const char *group, const char *what, const char *name,
                      char out[REPL_KEY_BYTES])
 {
-    snprintf(out, REPL_KEY_BYTES, REPL_PREFIX "%s/%s%s%s", group, what, name ? "/" : "",
-             name ? name : "");
+    size_t at = strlen(REPL_PREFIX);
+    memcpy(out, REPL_PREFIX, at + 1);
+    GTM_STR_PATH(out + at, REPL_KEY_BYTES - at, group, what, name);
     return out;
 }
 

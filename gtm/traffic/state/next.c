@@ -5,6 +5,7 @@
  */
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/model/resolved.h"
 #include "gtm/traffic/state/state_int.h"
 
@@ -45,9 +46,8 @@ bool gtm_target_key(const struct gtm_intent *intent, size_t pool, size_t endpoin
                     enum gtm_family family, char ret_key[HEALTH_KEY_BYTES])
 {
     const struct gtm_pool *p = &intent->pools[pool];
-    int n = snprintf(ret_key, HEALTH_KEY_BYTES, "%s/%s/%s/%d", p->name, p->endpoints[endpoint].name,
-                     intent->monitors[monitor].name, family == GTM_FAMILY_V4 ? 4 : 6);
-    return n > 0 && n < HEALTH_KEY_BYTES;
+    return GTM_STR_PATH(ret_key, HEALTH_KEY_BYTES, p->name, p->endpoints[endpoint].name,
+                        intent->monitors[monitor].name, family == GTM_FAMILY_V4 ? "4" : "6");
 }
 
 static int add_slot(struct gtm_state_next *next, struct gtm_slot slot)

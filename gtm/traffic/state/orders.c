@@ -3,6 +3,7 @@
  * Operators' orders: a map by key, and their text in the store. See facts.h.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/model/codec.h"
 #include "gtm/traffic/state/facts.h"
 
@@ -168,13 +169,11 @@ int gtm_order_parse(const char *text, size_t len, struct gtm_order *ret_override
 
 bool gtm_order_key(const char *pool, const char *endpoint, char ret_key[GTM_ORDER_KEY_BYTES])
 {
-    int n = endpoint ? snprintf(ret_key, GTM_ORDER_KEY_BYTES, "endpoint/%s/%s", pool, endpoint)
-                     : snprintf(ret_key, GTM_ORDER_KEY_BYTES, "pool/%s", pool);
-    return n > 0 && n < GTM_ORDER_KEY_BYTES;
+    return GTM_STR_PATH(ret_key, GTM_ORDER_KEY_BYTES, endpoint ? "endpoint" : "pool", pool,
+                        endpoint);
 }
 
 bool gtm_order_key_of(const char *noun, const char *name, char ret_key[GTM_ORDER_KEY_BYTES])
 {
-    int n = snprintf(ret_key, GTM_ORDER_KEY_BYTES, "%s/%s", noun, name);
-    return n > 0 && n < GTM_ORDER_KEY_BYTES;
+    return GTM_STR_PATH(ret_key, GTM_ORDER_KEY_BYTES, noun, name);
 }

@@ -41,12 +41,26 @@ static void test_variable_arguments_are_cut_to_the_field(void **state)
     assert_string_equal(text, "ab-12");
 }
 
+static void test_a_path_ends_at_the_first_null_and_is_cut_to_the_field(void **state)
+{
+    char text[6];
+    assert_true(GTM_STR_PATH(text, sizeof(text), "a", "", "bc"));
+    assert_string_equal(text, "a//bc");
+    assert_true(GTM_STR_PATH(text, sizeof(text), "a", NULL, "b"));
+    assert_string_equal(text, "a");
+    assert_false(GTM_STR_PATH(text, sizeof(text), "ab", "cde"));
+    assert_string_equal(text, "ab/cd");
+    assert_false(GTM_STR_PATH(text, sizeof(text), "abcde", ""));
+    assert_string_equal(text, "abcde");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_index_is_of_the_first_whole_word),
         cmocka_unit_test(test_append_cuts_at_the_end_of_the_field),
         cmocka_unit_test(test_variable_arguments_are_cut_to_the_field),
+        cmocka_unit_test(test_a_path_ends_at_the_first_null_and_is_cut_to_the_field),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

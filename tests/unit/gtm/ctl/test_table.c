@@ -170,7 +170,7 @@ static void test_out_of_memory(void **state)
         gtm_buf_fini(&out);
         assert_true(n < 1000);
     }
-    assert_true(n > 10);
+    assert_true(n > 3); /* the cells' places, their texts, and the output */
     gtm_json_free(list);
 }
 
