@@ -42,16 +42,19 @@ def measure(signed, sizes, rounds):
             for at in range(have, size, BATCH):
                 change(node, range(at, min(at + BATCH, size)))
             have = size
-            one_s = statistics.median(change(node, [n], 2 + sizes.index(size)) for n in range(rounds))
+            changes_s = [change(node, [n % size], 2 + n // size + 20 * sizes.index(size)) for n in range(rounds)]
             node.stop()
-            yield size, one_s, start(node)
+            yield size, changes_s, start(node)
 
 
 def run(options, report, scratch, net):
     sizes = [10, 10_000] if options.quick else [10, 10_000, 100_000]
     rows = []
     for signed in (False, True):
-        for size, one_s, start_s in measure(signed, sizes, 9):
-            report.json(bench="records", sets=size, signed=signed, change_s=one_s, start_s=start_s)
-            rows.append([f"{size:,}" + ", signed" * signed, f"{one_s * 1000:.0f}", f"{start_s * 1000:.0f}"])
-    report.table("Records on a standalone node, in ms", ["sets in the zone", "one change, stored and answered", "a start"], rows)
+        for size, changes_s, start_s in measure(signed, sizes, 99):
+            figures = {"change_s": statistics.median(changes_s), "after_load_s": statistics.median(changes_s[:9]), "worst_s": max(changes_s),
+                       "start_s": start_s}
+            report.json(bench="records", sets=size, signed=signed, **figures)
+            rows.append([f"{size:,}" + ", signed" * signed, *(f"{s * 1000:.1f}" for s in figures.values())])
+    report.table("Records on a standalone node, in ms. A change is stored and answered; 99 follow the load of all sets at once",
+                 ["sets in the zone", "one change, median", "of the first nine", "worst", "a start"], rows)
