@@ -8,6 +8,7 @@
 #include "dns/wire/rr.h"
 #include "dns/zone/zone_cursor.h"
 #include "dns/zone/zonefile.h"
+#include "gtm/base/hex.h"
 #include "gtm/base/mem.h"
 
 #include <ldns/ldns.h>
@@ -41,6 +42,10 @@ bool dns__text_plain(struct gtm_buf *buf, uint16_t type, const uint8_t *rdata, u
     size_t pos = 0;
     if (rdlen > 4096)
         return false;
+    if (type == DNS_TYPE_A && rdlen == 4) { /* most records; ldns takes several times as long */
+        gtm_buf_addf(buf, "A\t%u.%u.%u.%u", rdata[0], rdata[1], rdata[2], rdata[3]);
+        return true;
+    }
     wire[0] = 0; /* the root as owner */
     dns_put16(wire + 1, type);
     dns_put16(wire + 3, DNS_CLASS_IN);
@@ -69,15 +74,11 @@ bool dns__text_plain(struct gtm_buf *buf, uint16_t type, const uint8_t *rdata, u
 void dns__text_record(struct gtm_buf *buf, const uint8_t *owner, uint16_t type, uint32_t ttl,
                       const uint8_t *rdata, uint16_t rdlen)
 {
-    static const char digits[] = "0123456789abcdef";
     char name[DNS_NAME_TEXT_MAX];
     gtm_buf_addf(buf, "%s %u IN ", dns_name_text(owner, name), ttl);
     if (!plain_type(type) || !dns__text_plain(buf, type, rdata, rdlen)) {
         gtm_buf_addf(buf, "TYPE%u \\# %u ", type, rdlen);
-        for (size_t i = 0; i < rdlen; i++) {
-            gtm_buf_addc(buf, digits[rdata[i] >> 4]);
-            gtm_buf_addc(buf, digits[rdata[i] & 15]);
-        }
+        gtm_hex_add(buf, rdata, rdlen);
     }
     gtm_buf_addc(buf, '\n');
 }

@@ -28,8 +28,11 @@ void gtm_hex_upper(const uint8_t *data, size_t len, char *out)
 
 void gtm_hex_add(struct gtm_buf *buf, const void *data, size_t len)
 {
-    for (size_t i = 0; i < len; i++)
-        gtm_buf_addf(buf, "%02x", ((const uint8_t *)data)[i]);
+    char pair[3];
+    for (size_t i = 0; i < len; i++) {
+        gtm_hex((const uint8_t *)data + i, 1, pair);
+        gtm_buf_add(buf, pair, 2);
+    }
 }
 
 int gtm_hex_digit(char c)

@@ -7,6 +7,7 @@
 #include "gtm/config/trial/trial_int.h"
 
 #include <fcntl.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +16,7 @@
 #include <unistd.h>
 
 #define PART_BYTES_MAX  (UINT64_C(1) << 32)
+#define HEAP_PAD_BYTES  (2 << 20)
 #define GENERATED_BYTES (16u << 20) /* what a line of $GENERATE may stand for */
 
 /* Nobody is blamed for the end of a shared child, so it need not say where it is. */
@@ -176,6 +178,8 @@ int gtm_trial_main(void)
 {
     static struct gtm__child c;
     become_expendable();
+    /* A shared child would give its heap back after each zone, and fault it in for the next. */
+    mallopt(M_TOP_PAD, HEAP_PAD_BYTES);
     if (!read_order(&c)) {
         fputs("gtmd: " GTM_TRIAL_OPTION " is for gtmd itself; try files with --check\n", stderr);
         return 2;
