@@ -9,8 +9,11 @@
 #include "dns/zone/zone_build.h"
 #include "gtm/base/mem.h"
 
-#define SPECIAL (DNS_NODE_CUT | DNS_NODE_BELOW | DNS_NODE_DNAME)
-#define SHARE   16 /* if more than one set in so many has changed, a whole build is as quick */
+#include <sys/mman.h>
+
+#define HUGE_PAGE_BYTES (2u << 20)
+#define SPECIAL         (DNS_NODE_CUT | DNS_NODE_BELOW | DNS_NODE_DNAME)
+#define SHARE           16 /* if more than one set in so many has changed, a whole build is as quick */
 
 struct patch {
     const struct dns_overlay *now;
@@ -236,6 +239,18 @@ static uint32_t longest_ttl_s(const struct patch *p, uint32_t most_s)
     return ttl_s;
 }
 
+/* To fault a large table in page by page would take a fifth of the time of a change. */
+static void *copy_slots(const void *slots, size_t bytes)
+{
+    if (bytes < HUGE_PAGE_BYTES)
+        return gtm_memdup(slots, bytes);
+    void *copy = gtm_aligned_alloc(HUGE_PAGE_BYTES, bytes);
+    if (!copy)
+        return NULL;
+    madvise(copy, bytes, MADV_HUGEPAGE);
+    return memcpy(copy, slots, bytes);
+}
+
 static bool take_all(struct patch *p, struct dns_zone *small, struct dns_zone *owner)
 {
     const struct dns_zone *was = p->was;
@@ -247,7 +262,7 @@ static bool take_all(struct patch *p, struct dns_zone *small, struct dns_zone *o
     memcpy(p->out, was, offsetof(struct dns_zone, refs)); /* others count refs meanwhile */
     atomic_init(&p->out->refs, 1);
     p->out->block_owner = dns_zone_ref(owner);
-    p->out->slots = p->out->slots_memory = p->slots = gtm_memdup(was->slots, slots_bytes);
+    p->out->slots = p->out->slots_memory = p->slots = copy_slots(was->slots, slots_bytes);
     p->out->apex = small->apex + (uint32_t)(at / 8);
     p->out->negative_soa = small->negative_soa + (uint32_t)(at / 8);
     p->out->info.serial = small->info.serial;
