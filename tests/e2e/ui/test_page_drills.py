@@ -81,14 +81,15 @@ def test_overview_and_names_say_that_it_is_a_drill(node, page):
 
 
 @long
-def test_a_long_table_draws_its_first_rows_and_the_chosen_one():
+def test_a_long_table_draws_its_first_rows_and_those_that_matter(node, page):
     month = (NOW.month + 5) % 12 + 1
-    intent = INTENT[:INTENT.index("drills:")] + "drills:\n" + "".join(
-        f"  - {{name: d{n:03}, level: evaluate, with: {{region: eu-west}}, schedule: '0 {n % 24} {1 + n // 24} {month} *'}}\n" for n in range(201))
-    with gtmd(intent, zones={"example.com.zone": ZONE}) as node, chromium() as page, gtmctl_ui("--socket", node.socket) as link:
-        page.open(link)
-        page.go("#/drills?drill=d200")
-        page.sees("d049.*d200", ".drills")
-        assert len(page.texts(".drills .row-button")) == 51
-        page.click("Show all 201 rows")
-        wait_for(lambda: len(page.texts(".drills .row-button")) == 201, "all rows are drawn")
+    more = "".join(f"  - {{name: d{n:03}, level: evaluate, with: {{region: eu-west}}, schedule: '0 {n % 24} {1 + n // 24} {month} *'}}\n"
+                   for n in range(200))
+    node.write("cluster.yaml", INTENT.replace("drills:\n", "drills:\n" + more))
+    assert node.post("/reload").status == 200
+    ran(node, "frozen")
+    page.go("#/drills?drill=d199")
+    page.sees("d049.*d199.*frozen", ".drills")
+    assert "d050" not in page.text(".drills")
+    page.click("Show all 203 rows")
+    page.sees("d050", ".drills")

@@ -5,7 +5,7 @@ import {type ComponentChildren, Fragment, type JSX} from 'preact';
 import {useState} from 'preact/hooks';
 import {useSteady} from './hooks.ts';
 
-const ROWS_MAX = 200; // a longer table would take a second to draw
+const ROWS_MAX = 200; // a thousand rows take a second to draw
 const ROWS_FIRST = 50;
 
 export interface Column<T> {
@@ -22,6 +22,7 @@ interface Props<T> {
   items: T[];
   keyOf: (item: T) => string;
   chosen?: string | null;
+  unwell?: (item: T) => boolean; // with this, a long table is drawn in part until the reader asks for all
   detail?: (item: T) => ComponentChildren; // below the chosen row
   head?: (item: T, before: T | undefined) => ComponentChildren; // above a row that begins a group
 }
@@ -45,10 +46,19 @@ function Cells<T>({columns, item}: {columns: Column<T>[]; item: T}): JSX.Element
   );
 }
 
-export function Table<T>({caption, class: kind, columns, items, keyOf, chosen, detail, head}: Props<T>): JSX.Element {
+/** Of a long list: the chosen item, and the first ones of those that are unwell and of the others. */
+function partOf<T>({items, keyOf, chosen, unwell}: Props<T>): T[] {
+  if (!unwell || items.length <= ROWS_MAX) return items;
+  const first = new Set([true, false].flatMap((wanted) => items.filter((item) => unwell(item) === wanted).slice(0, ROWS_FIRST)));
+  return items.filter((item) => first.has(item) || keyOf(item) === chosen);
+}
+
+export function Table<T>(props: Props<T>): JSX.Element {
+  const {caption, class: kind, columns, items, keyOf, chosen, detail, head, unwell} = props;
   const [all, setAll] = useState(false);
-  const drawn = all || items.length <= ROWS_MAX ? items : items.filter((item, i) => i < ROWS_FIRST || keyOf(item) === chosen);
+  const drawn = all ? items : partOf(props);
   const {rows, box} = useSteady(drawn, keyOf);
+  const hidden = unwell ? items.filter(unwell).length - drawn.filter(unwell).length : 0;
   const wide = kind.includes('matrix');
   return (
     <div class="scroll" ref={box} {...(wide ? {tabIndex: 0, role: 'region' as const, 'aria-label': caption} : {})}>
@@ -94,7 +104,7 @@ export function Table<T>({caption, class: kind, columns, items, keyOf, chosen, d
       </table>
       {drawn.length < items.length ? (
         <button class="quiet-button" type="button" onClick={() => setAll(true)}>
-          Show all {items.length} rows
+          Show all {items.length} rows{hidden ? `; ${hidden} more need attention` : ''}
         </button>
       ) : null}
     </div>

@@ -134,6 +134,7 @@ function GroupTable({groups, now, chosen}: {groups: Group[]; now: Overview; chos
       items={groups}
       keyOf={(group) => group.name}
       chosen={chosen}
+      unwell={({health, awaits_approval: waits}) => health !== 'up' || waits}
       columns={[
         {
           title: 'Database',

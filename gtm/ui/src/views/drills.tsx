@@ -130,11 +130,13 @@ const columnsFor = (chosen: string): Column<Drill>[] => [
   {title: 'Next', class: 'why', cell: (drill) => <Next drill={drill} />},
 ];
 
+const isWorrying = ({overdue, runs: [last]}: Drill): boolean => overdue || (last !== undefined && last.outcome !== 'PASS');
+
 function Drills({drills, first, version}: {drills: Drill[]; first: Drill; version: string}): JSX.Element {
   const {chosen: asked} = useAddress();
   const slots = useRead<Many<Slot>>('/calendars', version, {everyMs: AGAIN_MS});
   const running = drills.find((drill) => drill.running);
-  const worrying = drills.find(({overdue, runs: [last]}) => overdue || (last && last.outcome !== 'PASS'));
+  const worrying = drills.find(isWorrying);
   const chosen = drills.find(({name}) => name === asked('drill')) ?? running ?? worrying ?? first;
   const run = asked('run') ?? chosen.running ?? chosen.runs[0]?.id ?? null;
   const restores = chosen.level === 'restore';
@@ -152,6 +154,7 @@ function Drills({drills, first, version}: {drills: Drill[]; first: Drill; versio
         items={drills}
         keyOf={({name}) => name}
         chosen={chosen.name}
+        unwell={isWorrying}
         columns={columnsFor(chosen.name)}
       />
       <div class="more">{running ? <Act deed={abortDeed(running)} /> : <Act deed={runDeed(chosen)} />}</div>
