@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /health/votes: endpoints, with what each vantage region says of them. A page is
- * small enough to be printed on the loop's thread. See
+ * /health/votes: endpoints, with what each vantage region says of them. The loop's
+ * thread prints a page's items, since they read the health engine and the history. See
  * deploy/openapi.yaml.
  */
 #include "gtm/api/handlers.h"
@@ -18,14 +18,14 @@
 
 #define LIMIT_DEFAULT  200
 #define LIMIT_MAX      1000
-#define SMALL_PAGE     30     /* a larger one takes turns with other large answers */
-#define CHECKS_SHOWN   16     /* of one endpoint */
-#define VOTES_READ_MAX 100000 /* a page with hundreds of vantages or monitors ends earlier */
+#define FEW_ENDPOINTS  30    /* with more, equal requests wait for a turn and share an answer */
+#define CHECKS_SHOWN   16    /* of one endpoint */
+#define VOTES_READ_MAX 20000 /* a page with dozens of vantages or monitors ends earlier */
 
 struct page {
     uint64_t total, count;
     uint64_t next; /* 0: there is no more */
-    struct gtm_buf items;
+    struct gtm_buf head, items;
 };
 
 struct asking {
@@ -240,26 +240,36 @@ static void gather(struct page *page, const struct gtm_api_parts *d, const struc
     }
 }
 
-static char *print_page(const struct gtm_api_parts *d, const struct asking *ask,
-                        struct gtm_ballots *ballots)
+static struct gtm_json *head_json(const struct gtm_api_parts *d, const struct page *page,
+                                  const struct gtm_ballots *ballots)
 {
-    struct page page = {0};
-    gather(&page, d, ask, ballots);
-    struct gtm_buf out = {.failed = page.items.failed};
     struct gtm_json *head = gtm_json_object();
     gtm_json_add_str(head, "apiVersion", "gtm/v1");
     gtm_json_add_str(head, "kind", "VoteList");
     gtm_json_add_i64(head, "revision", (int64_t)gtm_publisher_revision(d->publisher));
     gtm_json_add(head, "vantages", vantages_json(ballots));
-    gtm_json_add_i64(head, "total", (int64_t)page.total);
-    gtm_json_add_num_if(head, "next", page.next, (double)page.next);
+    gtm_json_add_i64(head, "total", (int64_t)page->total);
+    gtm_json_add_num_if(head, "next", page->next, (double)page->next);
     gtm_json_add_time(head, "history_until", gtm_history_until_ms(d->history));
-    print_open(&out, head);
-    gtm_buf_adds(&out, ",\"items\":[");
-    gtm_buf_add(&out, page.items.data, page.items.len);
-    gtm_buf_adds(&out, "]}");
-    gtm_buf_fini(&page.items);
-    return gtm_buf_take(&out);
+    return head;
+}
+
+/* Any thread. */
+static char *join_page(void *arg)
+{
+    struct page *page = arg;
+    gtm_buf_adds(&page->head, ",\"items\":[");
+    gtm_buf_add(&page->head, page->items.data, page->items.len);
+    gtm_buf_adds(&page->head, "]}");
+    return page->items.failed ? NULL : gtm_buf_take(&page->head);
+}
+
+static void free_page(void *arg)
+{
+    struct page *page = arg;
+    gtm_buf_fini(&page->head);
+    gtm_buf_fini(&page->items);
+    gtm_free(page);
 }
 
 /* --- the request --- */
@@ -289,7 +299,7 @@ void gtm_api_get_votes(struct gtm_api_req *req)
     const struct gtm_api_parts *d = gtm_api_parts(req);
     const struct gtm_facts *facts = gtm_api_facts(d);
     struct asking ask = {0};
-    bool big = facts->endpoints > SMALL_PAGE;
+    bool big = facts->endpoints > FEW_ENDPOINTS;
     if (!read_asking(req, facts->intent, &ask) || (big && !gtm_api_large(req)))
         return;
     struct gtm_ballots *ballots = gtm_ballots_open(
@@ -299,7 +309,15 @@ void gtm_api_get_votes(struct gtm_api_req *req)
                                    .facts = facts,
                                    .engine = d->health,
                                    .region = d->now->node->region});
+    struct page *page = ballots ? gtm_calloc(1, sizeof(*page)) : NULL;
+    if (!page) {
+        gtm_ballots_close(ballots);
+        gtm_api_problem(req, 500, "internal", "out of memory");
+        return;
+    }
     gtm_history_look(d->history, facts);
-    gtm_api_text(req, 200, "application/json", ballots ? print_page(d, &ask, ballots) : NULL);
+    gather(page, d, &ask, ballots);
+    print_open(&page->head, head_json(d, page, ballots));
     gtm_ballots_close(ballots);
+    gtm_api_build(req, big, join_page, free_page, page);
 }
