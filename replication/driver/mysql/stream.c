@@ -6,6 +6,7 @@
 
 #define DRAIN_MS      5000u
 #define IDLE_MS       2000u /* longer than between two heartbeats; it doubles with each repeat */
+#define FAILED_MAX_MS 10000u
 #define IDLE_MAX_MS   60000u
 #define BAD_RELAY_LOG 1872u
 
@@ -302,7 +303,7 @@ void ms_acknowledge_again(struct ms *ms, const struct repl_database *db)
     struct ms_link link = {0};
     memcpy(request + 10, stream->source_file, sizeof(stream->source_file));
     /* A thread pool that the waiting commits have stalled needs up to a second for each statement,
-     * so only one is awaited. */
+     * so the login names the schema. */
     bool dialled =
         ms_dial_as(ms, &link, stream->user, stream->host, MS_ACK_SCHEMA, db->upstream, MS_READ_MS);
     ms_set_timeout(ms, MS_READ_MS);
@@ -320,6 +321,8 @@ void ms_acknowledge_again(struct ms *ms, const struct repl_database *db)
     ms_set_timeout(ms, MS_READ_MS);
     ms->idle_ms = gtm_boot_ms();
     ms->ack_refused = link.error == MS_TOO_MANY_CONNECTIONS;
-    if (ready || (!dialled && !ms->ack_refused)) /* a primary that is full or slow is asked soon */
-        ms->repeat_ms = ms->repeat_ms < IDLE_MAX_MS / 2 ? 2 * ms->repeat_ms : IDLE_MAX_MS;
+    /* A try that fails holds up this inspection, but writes may hang until one succeeds. */
+    uint64_t most_ms = ready ? IDLE_MAX_MS : FAILED_MAX_MS;
+    if (!ms->ack_refused)
+        ms->repeat_ms = ms->repeat_ms < most_ms / 2 ? 2 * ms->repeat_ms : most_ms;
 }

@@ -184,7 +184,7 @@ const char *pgb_relay_pool(const struct bouncer *b, const char *relay);
 /* Returns true at a moment at which a reload cannot crash pgbouncer, and false if none comes soon.
  * With `urgent` it ends the logins that are in the way, and only the console's failure is false.
  * The logins of unused, empty pools begin anew either way. For other pools a small risk is left:
- * that their server agrees to TLS just before the reload. */
+ * that their server agrees to TLS just before the reload, most likely on a starved host. */
 bool pgb_await_handshakes(const struct pgb_config *config, struct bouncer *b, bool urgent);
 
 /* --- pgbouncer_limits.c: the proxy's share of each member's connections --- */

@@ -9,13 +9,13 @@
 #include <poll.h>
 #include <stdio.h>
 
-#define UNUSED_MS   60000u /* a paused front has no connection that would show its use */
-#define RETRY_MS    5000u
-#define NEARBY_MS   10u /* a server in the same region agrees to TLS within that time */
-#define FRESH_MS    2u  /* too short for a new login to reach its handshake */
-#define FRESH_TRIES 5
-#define QUIET_MS    100u
-#define URGENT_MS   1000u
+#define UNUSED_MS 60000u /* a paused front has no connection that would show its use */
+#define RETRY_MS  5000u
+#define NEARBY_MS 10u /* a server in the same region agrees to TLS within that time */
+#define FRESH_MS  2u  /* too short for a new login to reach its handshake */
+#define STALE_MAX 4u  /* a long list is never fresh */
+#define QUIET_MS  100u
+#define URGENT_MS 1000u
 
 uint64_t pgb_connected(const PGresult *pools, int row)
 {
@@ -225,27 +225,17 @@ static bool restart_idle_logins(const struct pgb_config *c, struct bouncer *b,
     return ok;
 }
 
-/* On a busy host, the list may be so old when the agent reads it that it lacks a handshake. */
-static PGresult *query_fresh_servers(struct bouncer *b)
-{
-    for (int tries = 1;; tries++) {
-        uint64_t asked_ms = pg_now_ms();
-        pg_set_timeout(&b->waits, 2 * URGENT_MS);
-        PGresult *servers = pgb_query(b, "SHOW SERVERS");
-        if (!servers || pg_now_ms() - asked_ms <= FRESH_MS || tries == FRESH_TRIES)
-            return servers;
-        PQclear(servers);
-    }
-}
-
 /* A reload frees the TLS settings that a handshake with a server reads at its end. */
 bool pgb_await_handshakes(const struct pgb_config *c, struct bouncer *b, bool urgent)
 {
     uint64_t began_ms = pg_now_ms();
-    for (;; poll(NULL, 0, 1)) {
+    for (unsigned stale = 0;; poll(NULL, 0, 1)) {
         uint64_t waited_ms = pg_now_ms() - began_ms;
-        PGresult *servers = query_fresh_servers(b);
-        bool ok = servers != NULL, busy = false;
+        pg_set_timeout(&b->waits, 2 * URGENT_MS);
+        PGresult *servers = pgb_query(b, "SHOW SERVERS");
+        /* On a starved host, a handshake may have begun since the list was made. */
+        bool ok = servers != NULL, busy = pg_now_ms() - began_ms > waited_ms + FRESH_MS &&
+                                          waited_ms < URGENT_MS && stale++ < STALE_MAX;
         for (int row = 0; ok && row < PQntuples(servers); row++) {
             const char *entry = pg_text(servers, row, "database");
             if (!may_be_in_handshake(servers, row, waited_ms))
