@@ -96,6 +96,7 @@ paths:
         Among the last 200, up to 100 places go to events that are not about single endpoints or pools, so ids may have gaps.
         Overviews may use 4 ms of the control thread per second. With many changes and many readers or endpoints, they come less
         often, but at least every 5 s; a change of a region, database cluster or operation may use 40 ms per second, and does not wait.
+        The first overviews of new readers may use a third of the time.
         A reader is dropped, without `end`, when more than 1 MiB is waiting for it or it reads nothing for 30 s. A node accepts 384
         streams over TLS and 224 on its socket; further ones get 503 `busy`.
       parameters:

@@ -21,7 +21,7 @@
 
 #include <stdint.h>
 
-#define GTM_API_THROTTLE_GAP_MS  150 /* the minimum time between two overviews for all readers */
+#define GTM_API_THROTTLE_GAP_MS  150 /* between two overviews for all readers, unless one joins */
 #define GTM_API_THROTTLE_POLL_MS 250 /* the minimum time between two polls */
 #define GTM_API_THROTTLE_BEAT_MS 5000
 

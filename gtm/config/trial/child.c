@@ -178,12 +178,12 @@ int gtm_trial_main(void)
 {
     static struct gtm__child c;
     become_expendable();
-    /* A shared child would give its heap back after each zone, and fault it in for the next. */
-    mallopt(M_TOP_PAD, HEAP_PAD_BYTES);
     if (!read_order(&c)) {
         fputs("gtmd: " GTM_TRIAL_OPTION " is for gtmd itself; try files with --check\n", stderr);
         return 2;
     }
+    if (shared) /* it would give its heap back after each zone, and fault it in for the next */
+        mallopt(M_TOP_PAD, HEAP_PAD_BYTES);
     gtm__say("begun", gtm_json_object());
     gtm_fs_witness(on_read, &c);
     do {

@@ -66,7 +66,7 @@ def test_plans_share_a_run_and_keep_their_own_results(tmp_path):
 
 
 def like(**fields):
-    return types.SimpleNamespace(**{"background": False, "alone": False, "jobs": 1, "began": 0, **fields})
+    return types.SimpleNamespace(**{"background": False, "alone": False, "jobs": 1, "cores": 0.5, "began": 0, **fields})
 
 
 @pytest.mark.parametrize("test, running, spare_cores, starts", [
@@ -74,6 +74,8 @@ def like(**fields):
     (like(), [like()], -0.1, False),
     (like(), [like(began=100)], 0.1, False),
     (like(), [like(began=90)], 0.1, True),
+    (like(), [like(began=100)], 0.3, False),
+    (like(), [like(began=100, cores=0.25)], 0.3, True),
     (like(), [like(began=90), like(began=-200)], 0.1, False),
     (like(jobs=9), [like(background=True)], -0.1, True),
     (like(background=True), [like(alone=True)], -0.1, True),
