@@ -110,6 +110,20 @@ void signals__load_pushed(struct signals__signal *sig, int region)
         *n = read_entry(&entry);
 }
 
+static int stop_at_first(void *arg, const struct gtm_store_entry *entry)
+{
+    (void)arg;
+    (void)entry;
+    return 1;
+}
+
+bool signals__is_pushed_by_region(const struct signals__signal *sig)
+{
+    char prefix[KEY_BYTES];
+    snprintf(prefix, sizeof(prefix), PREFIX "%s/", sig->conf->name);
+    return gtm_store_list(sig->signals->host->store, prefix, stop_at_first, NULL) != 0;
+}
+
 static bool is_recent(void *before_ms, const struct gtm_store_entry *entry)
 {
     return read_entry(entry).at_ms >= *(const int64_t *)before_ms;

@@ -284,17 +284,23 @@ void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bo
 
 /* --- listing, problems and metrics --- */
 
+/* Most pushed signals have one number, and need no look-up for each of hundreds of regions. */
+static int regions_to_read(const struct signals__signal *sig)
+{
+    bool regional = gtm_signal_is_polled(sig->conf) || signals__is_pushed_by_region(sig);
+    return regional ? (int)sig->signals->intent->regions_count : 0;
+}
+
 /* Is there a number of its own to show? */
 static bool is_listed(struct signals__signal *sig, int region)
 {
-    const struct gtm_intent *intent = sig->signals->intent;
     if (gtm_signal_is_polled(sig->conf))
         return (region == GTM_SIGNAL_EVERYWHERE) == gtm_signal_is_global(sig->conf);
     signals__load_pushed(sig, region);
     if (sig->numbers[region + 1].revision || region != GTM_SIGNAL_EVERYWHERE)
         return sig->numbers[region + 1].revision != 0;
-    for (size_t r = 0; r < intent->regions_count; r++) {
-        signals__load_pushed(sig, (int)r);
+    for (int r = 0, end = regions_to_read(sig); r < end; r++) {
+        signals__load_pushed(sig, r);
         if (sig->numbers[r + 1].revision)
             return false;
     }
@@ -307,7 +313,7 @@ unsigned gtm_signals_read_worst(struct gtm_signals *signals, size_t signal, bool
     struct signals__signal *sig = want_signal(signals, signal);
     int asked = GTM_SIGNAL_EVERYWHERE;
     unsigned known = 0;
-    for (int r = GTM_SIGNAL_EVERYWHERE; sig && r < (int)signals->intent->regions_count; r++) {
+    for (int r = GTM_SIGNAL_EVERYWHERE, end = sig ? regions_to_read(sig) : r; r < end; r++) {
         struct gtm_signal_reading number;
         if (!is_listed(sig, r) || (r == except && r != GTM_SIGNAL_EVERYWHERE))
             continue;
@@ -352,7 +358,7 @@ struct gtm_json *gtm_signals_list(struct gtm_signals *signals, int signal)
     for (size_t i = 0; items && i < signals->count; i++) {
         struct signals__signal *sig =
             signal < 0 || (size_t)signal == i ? want_signal(signals, i) : NULL;
-        for (int r = GTM_SIGNAL_EVERYWHERE; sig && r < (int)signals->intent->regions_count; r++) {
+        for (int r = GTM_SIGNAL_EVERYWHERE, end = sig ? regions_to_read(sig) : r; r < end; r++) {
             if (is_listed(sig, r))
                 add_item(sig, r, items);
         }

@@ -145,6 +145,8 @@ void signals__haproxy_inherit(struct signals__signal *sig, struct signals__signa
 
 /* Updates one number of a pushed signal from this node's copy of etcd. */
 void signals__load_pushed(struct signals__signal *sig, int region);
+/* Returns whether a number was pushed for any single region. */
+bool signals__is_pushed_by_region(const struct signals__signal *sig);
 /* Deletes the pushed numbers that are over two days old. Any node may call it. */
 void signals__sweep_pushed(struct gtm_signals *signals);
 
