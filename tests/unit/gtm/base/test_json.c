@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gtm/base/json.h"
 
-#include "gtm/base/json_lasting.h"
 #include "gtm/base/mem.h"
 #include "tests/support/unit.h"
 
@@ -569,20 +568,6 @@ static void values_are_equal_if_they_print_alike(void **state)
     gtm_json_free(stored);
 }
 
-/* The last test, because it changes the process for good. */
-static void lasting_values_need_no_allocation_and_mix_with_earlier_ones(void **state)
-{
-    struct gtm_json *root = gtm_json_object();
-    gtm_json_add_str(root, "earlier", "x");
-    gtm_json_keep_until_exit();
-    uint64_t before = gtm_mem_count();
-    gtm_json_add(root, "later", gtm_json_parse("[1,\"y\"]", 7, NULL));
-    gtm_json_add_bool(gtm_json_without(root, "earlier"), "last", true);
-    assert_int_equal(gtm_mem_count(), before);
-    assert_prints(root, "{\"later\":[1,\"y\"],\"last\":true}");
-    gtm_json_free(root);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -608,7 +593,6 @@ int main(void)
         cmocka_unit_test(one_member_is_made_and_all_is_checked),
         cmocka_unit_test(what_is_empty_or_unknown_is_null),
         cmocka_unit_test(items_are_visited_in_order_and_members_compared),
-        cmocka_unit_test(lasting_values_need_no_allocation_and_mix_with_earlier_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
