@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /health/votes: endpoints, with what each vantage region says of them. The loop's
- * thread prints a page's items, since they read the health engine and the history. See
- * deploy/openapi.yaml.
+ * /health/votes: endpoints, with what each vantage region says of them. The loop's thread prints a
+ * page's items, since they read the health engine and the history. See deploy/openapi.yaml.
  */
 #include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
