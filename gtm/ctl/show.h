@@ -17,6 +17,7 @@
 size_t ctl_width(const char *text);
 /* Appends text with control, bidirectional and malformed characters as '?'. */
 void ctl_clean(struct gtm_buf *out, const char *text);
+void ctl_add_blanks(struct gtm_buf *out, size_t count);
 /* Appends formatted text, cleaned but for line ends of the format and of its arguments. */
 void ctl_addf(struct gtm_buf *out, const char *fmt, ...) GTM_PRINTF(2, 3);
 /* Appends one line and its end, folded to the terminal with that indent. Line ends of arguments are

@@ -284,12 +284,6 @@ static void grid_fit(struct grid *g)
     find_flowing(g);
 }
 
-static void add_blanks(struct gtm_buf *out, size_t count)
-{
-    while (count-- > 0)
-        gtm_buf_addc(out, ' ');
-}
-
 static void print_row(const struct ctl *ctl, struct gtm_buf *out, const struct grid *g, size_t r)
 {
     size_t last = g->columns - 1, at = row_width(g);
@@ -302,7 +296,7 @@ static void print_row(const struct ctl *ctl, struct gtm_buf *out, const struct g
         if (g->below[c])
             continue;
         if (g->shown[c]->right)
-            add_blanks(out, pad);
+            ctl_add_blanks(out, pad);
         if (r > 0 && g->shown[c]->kind == CTL_COL_WORD)
             ctl_add_word(ctl, out, text);
         else if (c == g->flowing && c > 0)
@@ -310,7 +304,7 @@ static void print_row(const struct ctl *ctl, struct gtm_buf *out, const struct g
         else
             ctl_fold(out, text, &(struct ctl_fold){0, 2, last == 0 ? g->limit : 0});
         if (!g->shown[c]->right && c < last)
-            add_blanks(out, pad);
+            ctl_add_blanks(out, pad);
         gtm_buf_adds(out, c == last ? "\n" : "  ");
     }
 }

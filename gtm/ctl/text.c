@@ -59,6 +59,15 @@ size_t ctl_width(const char *text)
     return columns;
 }
 
+void ctl_add_blanks(struct gtm_buf *out, size_t count)
+{
+    static const char blanks[] = "                ";
+
+    for (; count > strlen(blanks); count -= strlen(blanks))
+        gtm_buf_adds(out, blanks);
+    gtm_buf_add(out, blanks, count);
+}
+
 void ctl_clean(struct gtm_buf *out, const char *text)
 {
     gtm_utf8_clean(out, text, strlen(text), false);

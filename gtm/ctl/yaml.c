@@ -35,14 +35,6 @@ static void add_text(struct gtm_buf *out, const char *s)
         gtm_json_quote(out, s, strlen(s)); /* escapes what YAML folds or forbids, too */
 }
 
-static void add_indent(struct gtm_buf *out, unsigned indent)
-{
-    static const char blanks[] = "                ";
-    for (unsigned n; (n = indent < strlen(blanks) ? indent : (unsigned)strlen(blanks)) > 0;
-         indent -= n)
-        gtm_buf_add(out, blanks, n);
-}
-
 static bool is_block(const struct gtm_json *v)
 {
     enum gtm_json_type type = gtm_json_type(v);
@@ -86,12 +78,12 @@ static void add_element(struct gtm_buf *out, const struct gtm_json *v, unsigned 
 {
     bool inner_list = gtm_json_type(v) == GTM_JSON_ARRAY && is_block(v);
 
-    add_indent(out, indent);
+    ctl_add_blanks(out, indent);
     gtm_buf_adds(out, inner_list ? "-\n" : "- ");
     if (gtm_json_type(v) == GTM_JSON_OBJECT && is_block(v)) {
         EACH_ITEM(m, v) {
             if (m != gtm_json_first(v))
-                add_indent(out, indent + 2);
+                ctl_add_blanks(out, indent + 2);
             add_member(out, m, indent + 2);
         }
     } else if (inner_list) {
@@ -115,7 +107,7 @@ void ctl_yaml(struct gtm_buf *out, const struct gtm_json *value, unsigned indent
             add_element(out, v, indent);
             continue;
         }
-        add_indent(out, indent);
+        ctl_add_blanks(out, indent);
         add_member(out, v, indent);
     }
 }
