@@ -11,6 +11,7 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -194,11 +195,14 @@ class Etcd:
         return None
 
     def ctl(self, *args, check=True, stdin=None):
-        """etcdctl against all members that run: its output."""
+        """etcdctl against all members that run: its output. A request that an election has swallowed is repeated, where that is safe."""
         urls = ",".join(m.url for m in self.members if m.process is not None)
         user = ["--user", self.user] if self.user and "--user" not in args else []
-        done = subprocess.run([f"{ETCD_BIN}/etcdctl", "--endpoints", urls, "--command-timeout=25s", *user, *args], input=stdin,
-                              capture_output=True, text=True, timeout=30, check=False, env={"ETCDCTL_API": "3", "PATH": "/usr/bin:/bin"})
+        for _ in range(3 if check and args[0] in ("get", "put", "del") else 1):
+            done = subprocess.run([f"{ETCD_BIN}/etcdctl", "--endpoints", urls, "--command-timeout=25s", *user, *args], input=stdin,
+                                  capture_output=True, text=True, timeout=30, check=False, env={"ETCDCTL_API": "3", "PATH": "/usr/bin:/bin"})
+            if not re.search("^Error: etcdserver: (request timed out|leader changed|no leader)", done.stderr, re.M):
+                break
         assert not check or done.returncode == 0, done.stderr
         return done.stdout
 
