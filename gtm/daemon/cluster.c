@@ -103,6 +103,12 @@ static const struct policy_survey *survey(void *ctx)
     return gtm_capacity_now(GTM_MODULE(&d->host, capacity));
 }
 
+static const struct gtm_picture *users_now(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    return gtm_users_now(d->users);
+}
+
 static int refuses_apply(void *ctx, struct gtm_error *err)
 {
     const struct gtmd *d = ctx;
@@ -190,6 +196,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                          .store_degraded = store_degraded,
                                                          .etcd_answers = etcd_answers,
                                                          .survey = survey,
+                                                         .users = users_now,
                                                          .ctx = d});
     bool ok = d->intent_sync && d->groups && d->collector &&
               gtm_cluster_start(d->cluster, d->state, d->events) == GTM_OK;

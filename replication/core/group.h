@@ -59,10 +59,11 @@
 #define REPL_NOBODY      (-1)
 #define REPL_FOREIGN     (-2) /* an upstream that the agent would not have set */
 
-#define REPL_REPORT_MS    1000u /* the interval of agents' reports and of "down" votes */
-#define REPL_FRESH_MS     3000u /* an agent whose report is older counts as silent */
-#define REPL_SILENT_MS    1200u /* a stream without a message for so long counts as stopped */
-#define REPL_VOTE_DOWN_MS 500u  /* a region whose probes get no answer so long votes "down" */
+#define REPL_REPORT_MS    1000u  /* the interval of agents' reports and of "down" votes */
+#define REPL_FRESH_MS     3000u  /* an agent whose report is older counts as silent */
+#define REPL_SILENT_MS    1200u  /* a stream without a message for so long counts as stopped */
+#define REPL_VOTE_DOWN_MS 500u   /* a region whose probes get no answer so long votes "down" */
+#define REPL_PROVEN_MS    30000u /* a new primary that is healthy after so long ends the cooldown */
 
 /* Returns the set with only this member, or the empty set for a negative index. */
 static inline uint32_t repl_bit(int member)
@@ -224,7 +225,7 @@ struct repl_own {
      * may have been used twice, with different records. 0 = that has never happened. */
     uint32_t twins_after, twins_before;
     int64_t since_ms;      /* Unix time of the last change of state */
-    int64_t cool_since_ms; /* … of the last automatic promotion; 0 = none */
+    int64_t cool_since_ms; /* … of the automatic promotion that began the cooldown; 0 = none */
     int64_t slow_move_ms;  /* … at which gtm last began to move a slow primary; 0 = never */
     int64_t store_epoch;   /* the restore of etcd after which all agents have confirmed this */
     bool asks;             /* `operation` has changed nothing yet, and waits for an approval */
@@ -524,6 +525,11 @@ struct repl_probe {
     uint64_t back_ms;   /* when it last answered after REPL_VOTE_DOWN_MS of silence; 0 = never */
 };
 
+/* For each member, the sum of its distances to the clients. Local; all 0 = unknown. */
+struct repl_distances {
+    uint32_t km[REPL_MEMBERS_MAX];
+};
+
 struct repl_pooler_report; /* clients/pooler.h */
 
 /* A process's view of a group: perhaps late, but all of one revision of etcd. It owns nothing. */
@@ -538,6 +544,7 @@ struct repl_view {
     uint64_t too_old_ms[REPL_MEMBERS_MAX]; /* in its place, if the agent is too old (table.c) */
     uint32_t late_ms[REPL_MEMBERS_MAX]; /* how much longer than usual each was in transit (age.h) */
     struct repl_probe probe;
+    struct repl_distances to_clients;
     const struct repl_probe_vote *votes;
     size_t votes_count;
     const struct repl_pooler_report *poolers;

@@ -46,7 +46,8 @@ struct tracked_group {
     char operation[GTM_OPERATION_ID_BYTES]; /* the same; "" = none */
     struct repl_probe probe; /* with the next: for the control thread, under `mutex` */
     int64_t probed_epoch;
-    _Atomic uint32_t targets; /* of a slow primary; from the control thread */
+    _Atomic uint32_t targets;         /* of a slow primary; from the control thread */
+    struct repl_distances to_clients; /* the same, under `mutex` */
 };
 
 struct gtm_executor {
@@ -259,6 +260,7 @@ static void service_group(struct tracked_group *tracked)
         return;
     pthread_mutex_lock(&x->mutex);
     const struct gtm_executor_inputs inputs = x->inputs;
+    group.view.to_clients = tracked->to_clients;
     int64_t named_epoch = (intptr_t)gtm_map_get(x->named_epochs, tracked->name);
     pthread_mutex_unlock(&x->mutex);
     /* Nodes judge each other's times, as of the last failover, so a wrong clock gives way. */
@@ -338,12 +340,15 @@ void gtm_executor_set_named(struct gtm_executor *executor, const char *group, in
         gtm_loop_post(executor->loop, tick_soon, executor);
 }
 
-void gtm_executor__set_targets(struct gtm_executor *executor, const char *group, uint32_t members)
+void gtm_executor__set_targets(struct gtm_executor *executor, const char *group, uint32_t members,
+                               struct repl_distances to_clients)
 {
     pthread_mutex_lock(&executor->mutex);
     struct tracked_group *tracked = gtm_map_get(executor->groups, group);
-    if (tracked)
+    if (tracked) {
         tracked->targets = members;
+        tracked->to_clients = to_clients;
+    }
     pthread_mutex_unlock(&executor->mutex);
 }
 

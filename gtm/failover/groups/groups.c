@@ -168,7 +168,8 @@ static void on_inputs(void *arg)
     struct repl_group group;
     for (size_t it = 0; groups->executor && next_group(groups, &it, &group);)
         gtm_executor__set_targets(groups->executor, group.view.spec->name,
-                                  gtm_groups__slow_targets(groups, &group.view).members);
+                                  gtm_groups__slow_targets(groups, &group.view).members,
+                                  gtm_groups__distances(groups, &group.view));
     gtm_groups__read_inputs(groups, &inputs);
     if (groups->executor)
         gtm_executor_set_inputs(groups->executor, &inputs);

@@ -33,6 +33,7 @@
 
 struct gtm_groups;
 struct gtm_peers;
+struct gtm_picture;
 
 /* Everything is borrowed, and must outlive the module. The callbacks get `ctx`. */
 struct gtm_groups_opts {
@@ -59,6 +60,8 @@ struct gtm_groups_opts {
     /* Returns the present loads and capacities, borrowed, or NULL if they are not measured. May be
      * NULL. */
     const struct policy_survey *(*survey)(void *ctx);
+    /* Returns where the users go, borrowed, or NULL if that is unknown. May be NULL. */
+    const struct gtm_picture *(*users)(void *ctx);
     void *ctx;
 };
 /* Creates the module, inactive, and gives the publisher the groups in the store's copy. Returns

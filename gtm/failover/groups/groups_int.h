@@ -160,8 +160,17 @@ struct gtm__targets gtm_groups__slow_targets(const struct gtm_groups *groups,
 /* Sets the world's gate `capacity` to allow only their regions. `targets` must outlive the
  * world. */
 void gtm_groups__gate_targets(const struct gtm__targets *targets, struct repl_world *world);
-/* executor.c. Passes those members to the executor, which assumes none until then. */
-void gtm_executor__set_targets(struct gtm_executor *executor, const char *group, uint32_t members);
+
+/* successors.c. Returns the members' distances to the clients; all 0 while the primary is healthy.
+ */
+struct repl_distances gtm_groups__distances(const struct gtm_groups *groups,
+                                            const struct repl_view *view);
+/* Computes them for a group that has a primary. Pure; `picture` may be NULL. */
+void gtm_groups__locate_clients(const struct gtm_intent *intent, const struct gtm_picture *picture,
+                                const struct repl_view *view, struct repl_distances *ret);
+/* executor.c. Passes both to the executor, which assumes no member and no distance until then. */
+void gtm_executor__set_targets(struct gtm_executor *executor, const char *group, uint32_t members,
+                               struct repl_distances to_clients);
 
 /* stale_writer.c. Withdraws or restores the writer's name of each group. Call it every second. */
 void gtm_groups__check_writers(struct gtm_groups *groups);

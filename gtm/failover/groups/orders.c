@@ -380,6 +380,7 @@ static int read_group(const struct gtm_groups *groups, const char *group, const 
     const struct repl_view *view = &ret->group.view;
     if (groups->executor)
         gtm_executor_read_probe(groups->executor, &ret->group.view);
+    ret->group.view.to_clients = gtm_groups__distances(groups, view);
     memcpy(ret->forbidden, rulings->forbidden, sizeof(ret->forbidden));
     memcpy(ret->refusing_rules, rulings->refusing_rules, sizeof(ret->refusing_rules));
     list_drained_hosts(groups, ret->drained);

@@ -11,20 +11,24 @@
 
 #define CATCH_UP_MS 3000u /* about what the step catchup costs between regions */
 
+/* Returns more than 0 if `member` is the better successor. */
+static int compare_successors(const struct repl_view *view, int member, int other)
+{
+    uint32_t kin = view->own->member < 0 ? 0 : view->spec->members[view->own->member].kin;
+    int order = repl_position_compare(view->reports[member]->db.position,
+                                      view->reports[other]->db.position);
+    if (!order) /* what has struck the primary may strike its failure domain next */
+        order = !(kin & repl_bit(member)) - !(kin & repl_bit(other));
+    return order ? order : view->to_clients.km[member] < view->to_clients.km[other];
+}
+
 int repl__furthest(const struct repl_view *view, uint32_t members)
 {
     int best = REPL_NOBODY;
-    uint32_t kin = view->own->member < 0 ? 0 : view->spec->members[view->own->member].kin;
-    for (int m = 0; m < view->spec->members_count; m++) {
-        if (!(members & repl_bit(m)) || !view->reports[m])
-            continue;
-        int order = best < 0 ? 1
-                             : repl_position_compare(view->reports[m]->db.position,
-                                                     view->reports[best]->db.position);
-        /* Among equals: what has struck the primary may strike its kin next. */
-        if (order > 0 || (order == 0 && (kin & repl_bit(best)) && !(kin & repl_bit(m))))
+    for (int m = 0; m < view->spec->members_count; m++)
+        if ((members & repl_bit(m)) && view->reports[m] &&
+            (best < 0 || compare_successors(view, m, best) > 0))
             best = m;
-    }
     return best;
 }
 

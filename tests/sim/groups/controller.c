@@ -88,7 +88,8 @@ void gtm_vantage_free(struct gtm_vantage *vantage)
 static void publish(int host, const struct repl_view *view)
 {
     struct controller *c = &controllers[host];
-    gtm_executor__set_targets(c->executor, GROUP, UINT32_MAX); /* no region is drained or full */
+    /* No region is drained or full, and no member is nearer to the clients than another. */
+    gtm_executor__set_targets(c->executor, GROUP, UINT32_MAX, (struct repl_distances){0});
     if (suffers(host, F_STORM) || c->named_own == view->own)
         return;
     struct repl_names names;
