@@ -164,7 +164,8 @@ uint32_t repl__replay_ms(const struct repl_view *view, int member);
 uint32_t repl__seal_ms(const struct repl_view *view);
 /* Returns the members that may take over from that one without being named by an operator. */
 uint32_t repl__candidates(const struct repl_view *view, int from);
-/* Returns the one of these members with the furthest reported position, or REPL_NOBODY. */
+/* Returns the one of these members with the furthest reported position, or REPL_NOBODY. Among
+ * equals it avoids the primary's failure domains, and then takes the nearest to the clients. */
 int repl__furthest(const struct repl_view *view, uint32_t members);
 
 /* local.c. These two return the members in the region of own.named, and that region's name. */
@@ -188,6 +189,12 @@ bool repl__leaves_region(const struct repl_view *view, const struct repl_plan *p
 /* Adds the gate `region` to a plan that has a target. */
 void repl__gate_region(const struct repl_view *view, const struct repl_request *request,
                        struct repl_plan *plan);
+
+/* cooldown.c. Adds the gate `cooldown` to the plan of an automatic move. */
+void repl__gate_cooldown(const struct repl_view *view, struct repl_plan *plan);
+void repl__clear_cooldown(struct repl_own *own);
+/* Returns true, with a change that clears it, once the new primary has served well. */
+bool repl__end_cooldown(const struct repl_view *view, struct repl_change *ret);
 
 /* machine.c. Returns true if that name, of len bytes, is in a list with commas. */
 bool repl__is_listed(const char *list, const char *name, size_t len);

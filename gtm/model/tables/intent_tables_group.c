@@ -102,7 +102,9 @@ static const struct gtm_field failover_fields[] = {
          "stops its unit; default: switchover, but stay with the drivers patroni and exec",
          GTM_AT(struct gtm_group, on_shutdown),
          .has_offset = offsetof(struct gtm_group, has_on_shutdown)),
-    DURATION("cooldown", 0, 0, 30 * DAY, "1h", "the minimum time between two automatic failovers",
+    DURATION("cooldown", 0, 0, 30 * DAY, "1h",
+             "how long gtm refuses to repeat an automatic failover that did not help; it ends once "
+             "the new primary is healthy after 30s, and does not hold if that one's host is lost",
              GTM_AT(struct gtm_group, cooldown_ms)),
     /* The table has no defaults for these five, so a group without them keeps its bytes. */
     DURATION("after", GTM_F_FRACTION, 1000, DAY, NULL,

@@ -86,9 +86,6 @@ static void gate_automatic(const struct repl_world *world, struct repl_plan *pla
 {
     const struct repl_view *view = world->view;
     const char *group = view->spec->name;
-    /* Either way round: a clock that was stepped back must not hold it for ever. */
-    int64_t ago_ms = view->wall_ms - view->own->cool_since_ms;
-    uint64_t apart_ms = (uint64_t)(ago_ms < 0 ? -ago_ms : ago_ms);
     if (!view->spec->automatic)
         repl__add_gate(
             plan, "mode", REPL_GATE_BLOCKED,
@@ -108,15 +105,7 @@ static void gate_automatic(const struct repl_world *world, struct repl_plan *pla
                        group);
     else
         repl__add_gate(plan, "mode", REPL_GATE_OK, "auto");
-    if (view->own->cool_since_ms && apart_ms < view->spec->cooldown_ms)
-        repl__add_gate(plan, "cooldown", REPL_GATE_BLOCKED,
-                       "the last automatic failover was %" PRIu64
-                       " s ago, failover.cooldown is %" PRIu64 " s: gtmctl failover run %s",
-                       apart_ms / 1000, view->spec->cooldown_ms / 1000, group);
-    else
-        repl__add_gate(plan, "cooldown", REPL_GATE_OK,
-                       "no automatic failover in the last %" PRIu64 " s",
-                       view->spec->cooldown_ms / 1000);
+    repl__gate_cooldown(view, plan);
 }
 
 static void gate_limits(const struct repl_world *world, const struct repl_request *request,

@@ -120,6 +120,7 @@ static void take_request(const struct repl_world *world, const struct repl_reque
     if (!request->automatic && !request->drill) { /* a person has decided */
         memset(ret->own.failovers, 0, sizeof(ret->own.failovers));
         ret->own.failovers_count = 0;
+        repl__clear_cooldown(&ret->own);
     }
     if (ret->begins) {
         memset(op, 0, offsetof(struct gtm_operation, steps));
@@ -400,7 +401,7 @@ static bool decide(const struct repl_world *world, struct repl_change *ret)
     return note_return(world, ret) || repl__leave_stopping_primary(world, ret) ||
            update_voters(view, ret) || repl__count_loss(view, ret) ||
            repl__end_rebuild(view, ret) || repl__begin_wanted_copy(view, ret) ||
-           leave_slow_primary(world, ret);
+           repl__end_cooldown(view, ret) || leave_slow_primary(world, ret);
 }
 
 bool repl_decide(const struct repl_world *world, struct repl_change *ret)

@@ -86,18 +86,13 @@ def test_a_drill(group, fault):
 @pytest.mark.parametrize("fault", ["weeks-ahead", "weeks-behind"])
 def test_a_wrong_clock_does_not_end_the_cooldown(group, fault):
     node, others = pick(group.world, "follower")
-    lose_primary(group, others[0]).start_host()
-    primary = group.wait_whole()
     apply(group, "1h")
     try:
         with FAULTS[fault](node):
             wait_for(lambda: "its clock is off" in group.etcd.get(f"node/{node.name}"), "it has noticed", every_s=0.1)
-            primary.kill_host()
-            wait_for(lambda: "cooldown" in (why := group.ctl("failover", "why", GROUP, node=node).out) and "enough yet" not in why and
-                     group.show(node)["health"] == "down", "it waits for the cooldown", every_s=0.5)
-            lost = group.operations(others[0])[0]["id"]
-            wait_for(lambda: "lost_ms" in group.etcd.get(f"group/{GROUP}/own"), "the loss is noted", every_s=0.1)
-            assert group.operations(others[0])[0]["id"] == lost
+            began = time.monotonic()
+            lose_primary(group, others[0]).start_host()
+            wait_for(lambda: "cool_since_ms" not in group.etcd.get(f"group/{GROUP}/own"), "the cooldown ends", 90, every_s=0.2)
+            assert time.monotonic() - began >= 30
     finally:
-        primary.start_host()
         apply(group)

@@ -235,9 +235,12 @@ static void check_beginning(const struct revision *before)
     /* Most regions cannot be wrong about a member unless two of them are disturbed themselves. */
     if (!has(sim.disturbed, before->own->member) && repl_count(sim.disturbed >> MEMBERS) < 2)
         sim_fail(NO_FALSE_ALARM, "nothing has happened to %s", sim_name(before->own->member));
-    /* It counts by the wall clock, from the decision, which may have been long on its way. */
-    uint32_t way_ms = struck(F_STORE_STALL) ? 10000 : struck(F_COMMITS_LATE) ? 5000 : 40;
-    if (seen.promoted_at && sim.now - seen.promoted_at + way_ms < sim.spec.cooldown_ms)
+    /* Any other fault may silence the primary's agent, or be an operator's move. */
+    const uint64_t of_servers = UINT64_C(1) << F_DATABASE_BROKEN | UINT64_C(1) << F_DATABASE_HUNG |
+                                UINT64_C(1) << F_DATABASE_KILLED | UINT64_C(1) << F_CLOCK_JUMP;
+    uint32_t way_ms = 40; /* it counts from the decision, not from its commit */
+    if (seen.promoted_at && !(sim.struck & ~of_servers) &&
+        sim.now - seen.promoted_at + way_ms < sim.spec.cooldown_ms)
         sim_fail(COOL_DOWN, "a failover begins %u ms after the last", sim.now - seen.promoted_at);
 }
 

@@ -146,11 +146,17 @@ static void second_loss_in_the_cool_down(void)
 {
     schedule_found(&(struct shape){.members = 5, .acks = 1, .cooldown_ms = 20000});
     sim_run(1000);
-    suffer(F_HOST_LOST, A);
+    suffer(F_DATABASE_BROKEN, A);
     EXPECT(sim_until(operation_has_ended, 8000) && primary() != A);
+    int second = primary();
+    faults_heal();
+    sim_run(4000);
     suffer(F_CLOCK_JUMP, MEMBERS);
-    suffer(F_HOST_LOST, primary());
+    suffer(F_DATABASE_BROKEN, second);
     sim_run(5000);
+    suffer(F_HOST_LOST, second);
+    sim_run(6000);
+    EXPECT(primary() != second);
 }
 
 static bool operation_runs(void)
