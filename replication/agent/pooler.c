@@ -283,7 +283,8 @@ static void on_inspected(struct agent__pooler *p)
                    p->agent->opts.node->path);
     update_report(p, &report);
     bool drains = report.paused && !report.drained && group.view.own->pausing;
-    bool releases = p->config->has_proxy && report.paused && !p->target.route.hold;
+    bool releases = p->config->has_proxy &&
+                    ((report.paused && !p->target.route.hold) || p->target.route.refuses);
     bool tests = p->target.test && group.view.now_ms - p->test.since_ms < EAGER_TEST_MS;
     gtm_timer_start(p->timer, drains              ? INSPECT_QUICK_MS
                               : releases || tests ? INSPECT_SOON_MS
@@ -334,6 +335,7 @@ void agent__pooler_changed(struct agent__pooler *p)
 bool agent__pooler_start(struct agent__pooler *p, const char *data_dir)
 {
     p->name = p->config->name ? p->config->name : p->agent->opts.node->name;
+    p->route_state.may_refuse = p->config->proxy.pooling == GTM_POOLING_SESSION;
     p->pause_path = gtm_asprintf("%s/%s@%s.paused", data_dir, p->config->group, p->name);
     p->file_path =
         p->config->has_proxy ? agent__absolute_path(p->config->file) : gtm_strdup(p->config->file);

@@ -290,8 +290,8 @@ static int route_proxy(struct repl_pooler_driver *driver, const struct repl_prox
         return rc;
     if (!rc && (ret->member != target->route.writer || h->holds != target->route.hold))
         rc = gtm_error_set(err, GTM_ESTATE, "restart HAProxy: it ignores the agent's commands");
-    /* A slow disk must not prolong a hold. */
-    int written = ret->held ? GTM_OK : write_file(h, target, err);
+    /* A slow disk must not prolong a hold, or the refusals. */
+    int written = ret->held || target->route.refuses ? GTM_OK : write_file(h, target, err);
     return written ? written : rc;
 }
 

@@ -25,13 +25,15 @@ static int successor_of(struct repl_route_state *state, const struct repl_own *o
                                                                               : REPL_NOBODY;
 }
 
-/* Sessions stay with the old primary while it may finish their commits. */
+/* Sessions stay with the old primary while it may finish their commits. A direct failover is past
+ * that almost as soon as it is claimed. */
 static bool is_deposed(const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
     return own->parked || view->cut_off ||
            (view->linked_ms &&
-            (own->state == REPL_PROMOTING || (own->state == REPL_SEALING && !own->revocable)));
+            (own->state == REPL_PROMOTING ||
+             (own->state == REPL_SEALING && (!own->revocable || own->direct.fork.timeline))));
 }
 
 /* This ends sessions, so a missed inspection, a report of an earlier epoch or an upgrade is not
@@ -127,6 +129,26 @@ static void route_readers(struct repl_route_state *state, const struct repl_view
     route->warm |= repl_bit(route->writer);
 }
 
+/* The writers are refused when their sessions end, and again before their release if they have
+ * waited as long once more. */
+static bool refuses_writers(struct repl_route_state *state, const struct repl_view *view,
+                            int writer, bool opens)
+{
+    const struct repl_own *own = view->own;
+    uint64_t since_ms = view->now_ms - state->refused_ms;
+    bool stale = own->lossless || (own->lost_ms && own->since_ms - own->lost_ms >= REPL_STALE_MS);
+    bool leaves = own->state != REPL_ACTIVE && !own->chosen && !own->pausing && view->linked_ms &&
+                  writer != own->named;
+    if (!state->may_refuse)
+        return false;
+    if (state->refused_ms ? opens && state->closed_ms && since_ms >= REPL_STALE_MS
+                          : leaves && stale)
+        state->refused_ms = view->now_ms;
+    else if (since_ms >= REPL_REFUSE_MS && own->state == REPL_ACTIVE && opens)
+        state->refused_ms = 0;
+    return state->refused_ms && view->now_ms - state->refused_ms < REPL_REFUSE_MS;
+}
+
 struct repl_route repl_route(struct repl_route_state *state, const struct repl_view *view,
                              const char *region, uint64_t max_lag_ms)
 {
@@ -140,7 +162,9 @@ struct repl_route repl_route(struct repl_route_state *state, const struct repl_v
     route.writer = successor >= 0                             ? successor
                    : is_deposed(view) || has_wrong_data(view) ? REPL_NOBODY
                                                               : own->named;
-    if (successor >= 0 || (route.writer >= 0 && is_primary_open(view)))
+    bool opens = successor >= 0 || (route.writer >= 0 && is_primary_open(view));
+    route.refuses = refuses_writers(state, view, route.writer, opens);
+    if (opens)
         state->closed_ms = 0;
     else if (!state->closed_ms)
         state->closed_ms = view->now_ms;
@@ -148,12 +172,16 @@ struct repl_route repl_route(struct repl_route_state *state, const struct repl_v
     route_readers(state, view, &names, region, max_lag_ms, &route);
     if (view->cut_off) /* the standbys on this side have only what the old primary had */
         route.readers = route.usable = route.lagging = 0;
+    if (route.refuses) {
+        route.writer = REPL_NOBODY;
+        route.hold = false;
+    }
     return route;
 }
 
 bool repl_route_equal(const struct repl_route *a, const struct repl_route *b)
 {
     return a->known == b->known && a->writer == b->writer && a->hold == b->hold &&
-           a->readers == b->readers && a->usable == b->usable && a->lagging == b->lagging &&
-           a->warm == b->warm;
+           a->refuses == b->refuses && a->readers == b->readers && a->usable == b->usable &&
+           a->lagging == b->lagging && a->warm == b->warm;
 }

@@ -11,6 +11,11 @@
 
 /* A member that no longer suits readers stays usable for so long. */
 #define REPL_READER_GRACE_MS 5000u
+/* Once writers have waited for REPL_STALE_MS in a failover, the proxy refuses them for
+ * REPL_REFUSE_MS. Their pools have queued requests that the users have given up and sent again.
+ * Refusals empty those queues at once, whereas the new primary might never work them off. */
+#define REPL_STALE_MS  2000u
+#define REPL_REFUSE_MS 300u
 
 /* Where the proxy sends its clients now. */
 struct repl_route {
@@ -19,6 +24,7 @@ struct repl_route {
      * fail. */
     int writer;
     bool hold;        /* writers' new connections or transactions wait, for at most REPL_HOLD_MS */
+    bool refuses;     /* there is no writer and no hold, but only for REPL_REFUSE_MS */
     uint32_t readers; /* these members get the new readers */
     uint32_t usable;  /* these may get them if `readers` fail; it includes `readers` */
     /* These are only behind. The proxy keeps their sessions, because it cannot see which are idle,
@@ -29,7 +35,9 @@ struct repl_route {
 
 /* What repl_route keeps between calls. Zero it first. */
 struct repl_route_state {
-    uint64_t closed_ms;      /* since when no primary has been open; 0 = one is */
+    bool may_refuse;     /* set by the caller: its proxy keeps no connections of its own */
+    uint64_t refused_ms; /* when the last refusals of this failover began; 0 = there were none */
+    uint64_t closed_ms;  /* since when no primary has been open; 0 = one is */
     int64_t successor_epoch; /* in this epoch, `successor` has been seen to take writes */
     int successor;
     uint64_t current_ms[REPL_MEMBERS_MAX]; /* when each member was last within the readers' lag */

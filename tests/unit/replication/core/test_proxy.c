@@ -178,6 +178,60 @@ static void current_standbys_keep_readers_without_a_primary(void **state)
     }
 }
 
+static void begin_failover(int64_t lost_for_ms)
+{
+    memory.may_refuse = true;
+    assert_writers(OLD, false);
+    own.epoch = 2;
+    own.state = REPL_SEALING;
+    own.since_ms = 50000;
+    own.lost_ms = own.since_ms - lost_for_ms;
+}
+
+static void end_failover(void)
+{
+    own.state = REPL_ACTIVE;
+    own.member = own.named = NEW;
+    reports[NEW].db.role = REPL_PRIMARY;
+}
+
+static void writers_that_have_waited_long_are_refused_for_a_moment(void **state)
+{
+    begin_failover(REPL_STALE_MS);
+    own.revocable = true;
+    assert_writers(OLD, true);
+    own.direct.fork.timeline = 1;
+    assert_writers(REPL_NOBODY, false);
+    pass(REPL_REFUSE_MS);
+    assert_writers(REPL_NOBODY, true);
+    end_failover();
+    assert_writers(NEW, false);
+    assert_int_equal(memory.refused_ms, 0);
+}
+
+static void a_long_hold_ends_with_refusals_too(void **state)
+{
+    begin_failover(REPL_STALE_MS);
+    assert_writers(REPL_NOBODY, false);
+    pass(REPL_STALE_MS);
+    assert_writers(REPL_NOBODY, true);
+    end_failover();
+    assert_writers(REPL_NOBODY, false);
+    pass(REPL_REFUSE_MS);
+    assert_writers(NEW, false);
+}
+
+static void quick_failovers_switchovers_and_pools_refuse_nobody(void **state)
+{
+    begin_failover(REPL_STALE_MS - 1);
+    assert_writers(REPL_NOBODY, true);
+    own.lost_ms--;
+    own.chosen = true;
+    assert_writers(REPL_NOBODY, true);
+    own.chosen = memory.may_refuse = false;
+    assert_writers(REPL_NOBODY, true);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -189,6 +243,9 @@ int main(void)
         cmocka_unit_test_setup(a_standby_ends_the_readers_of_every_proxy_that_is_heard, set_up),
         cmocka_unit_test_setup(a_primary_with_wrong_data_gets_no_writers, set_up),
         cmocka_unit_test_setup(current_standbys_keep_readers_without_a_primary, set_up),
+        cmocka_unit_test_setup(writers_that_have_waited_long_are_refused_for_a_moment, set_up),
+        cmocka_unit_test_setup(a_long_hold_ends_with_refusals_too, set_up),
+        cmocka_unit_test_setup(quick_failovers_switchovers_and_pools_refuse_nobody, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
