@@ -3,6 +3,7 @@
  * gtmctl apply, diff, rollback and delete: a preview first, then the change, which holds only when
  * nothing came in between.
  */
+#include "gtm/base/fs.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_rollout.h"
 #include "gtm/ctl/commands.h"
@@ -16,9 +17,14 @@
 #include "gtm/model/revision/claim.h"
 #include "gtm/model/revision/intent_diff.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define PATIENCE_MS  600000u /* a million records are checked before the answer */
 #define DEFAULT_MS   30000u
@@ -28,7 +34,8 @@
 /* One change, asked for in dry first. */
 struct change {
     int (*ask)(struct ctl *ctl, struct change *c, bool dry_run, struct gtm_json **ret_root);
-    const char *path; /* NULL: the arguments name it */
+    const char *path;   /* NULL: the arguments name it */
+    const char *edited; /* stands for the text of that file; or NULL */
     struct ctl_intent_files files;
     struct gtm_json *list;        /* of files, kept for the second request */
     int64_t base_rev;             /* of --expect-rev or the preview; negative = neither */
@@ -232,7 +239,7 @@ static const char *file_of(const struct ctl *ctl)
 static int read_and_upload(struct ctl *ctl, struct change *c)
 {
     const char *path = c->path != NULL ? c->path : file_of(ctl);
-    int rc = path != NULL ? ctl_files_read(&c->files, path) : CTL_USAGE;
+    int rc = path != NULL ? ctl_files_read(&c->files, path, c->edited) : CTL_USAGE;
     ctl->sent_file = path;
     ctl->sent_dir = c->files.dir;
     if (rc == CTL_OK && c->files.local > 0)
@@ -276,10 +283,31 @@ int ctl_apply(struct ctl *ctl)
     return rc;
 }
 
-int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct ctl_proposal *what))
+/* The file keeps its owner and mode, and a link stays a link. */
+static int save_edited(const char *link, const char *text)
 {
-    struct change c = {
-        .ask = ask_apply, .path = ctl->file, .base_rev = -1, .shown = true, .done = "applied"};
+    struct gtm_error err = {0};
+    struct stat was;
+    char path[PATH_MAX];
+    if (realpath(link, path) == NULL || stat(path, &was) != 0)
+        return ctl_fail(CTL_FAILED, "nothing was changed: %s: %s", link, strerror(errno));
+    if (gtm_fs_write_atomic(path, text, strlen(text), was.st_mode & ALLPERMS, &err) != GTM_OK)
+        return ctl_fail(CTL_FAILED, "nothing was changed: %s: %s; make the edit yourself", link,
+                        err.text);
+    if (chown(path, was.st_uid, was.st_gid) != 0)
+        ctl_hint("%s now belongs to you: %s.", link, strerror(errno));
+    return CTL_OK;
+}
+
+int ctl_apply_if(struct ctl *ctl, const char *edited,
+                 int (*check)(struct ctl *ctl, const struct ctl_proposal *what))
+{
+    struct change c = {.ask = ask_apply,
+                       .path = ctl->file,
+                       .edited = edited,
+                       .base_rev = -1,
+                       .shown = true,
+                       .done = "applied"};
     struct gtm_json *dry = NULL, *root = NULL;
     if (!ctl->timeout_given)
         ctl->timeout_ms = PATIENCE_MS;
@@ -295,6 +323,8 @@ int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct ctl
         rc = ctl_confirm(ctl);
         if (rc == CTL_OK && !ctl->yes) /* the question may have stood for long */
             rc = check(ctl, &(struct ctl_proposal){item, c.list, true});
+        if (rc == CTL_OK && edited != NULL)
+            rc = save_edited(ctl->file, edited);
         if (rc == CTL_OK)
             rc = ask_apply(ctl, &c, false, &root);
     }

@@ -162,6 +162,8 @@ static const struct ctl_command rows[] = {
      "agents inspect the servers first, and the command shows what will change and what is "
      "unsafe. It then applies the file, and waits until every member replicates. No server is "
      "restarted.\n"
+     "  If the file names no failover.mode, and a failover would lose nothing, the command writes "
+     "mode: auto into the file.\n"
      "  Exit status 5 means that the adoption was refused, and nothing was changed. The agents "
      "have 8 s to answer, or the time of --timeout.\n",
      .run = ctl_replication_adopt},

@@ -65,7 +65,7 @@ static int add_main(struct ctl_intent_files *files, const char *path, char *inpu
                     struct gtm_error *err)
 {
     char *text = input;
-    files->dir = input != NULL ? gtm_strdup(".") : gtm_fs_dirname(path);
+    files->dir = gtm_fs_dirname(path);
     files->manifest = gtm_manifest_new();
     if (files->dir == NULL || files->manifest == NULL) {
         gtm_free(input);
@@ -99,13 +99,15 @@ int ctl_files_collect(struct ctl_intent_files *files, const char *path, char *in
     return rc == GTM_OK ? gtm_manifest_check(files->manifest, err) : rc;
 }
 
-int ctl_files_read(struct ctl_intent_files *files, const char *path)
+int ctl_files_read(struct ctl_intent_files *files, const char *path, const char *edited)
 {
     struct gtm_error err = {0};
-    char *input = NULL;
-    size_t len = 0;
+    char *input = edited != NULL ? gtm_strdup(edited) : NULL;
+    size_t len = edited != NULL ? strlen(edited) : 0;
     *files = (struct ctl_intent_files){0};
-    if (strcmp(path, "-") == 0 && (input = ctl_read_stdin(&len)) == NULL)
+    if (edited != NULL && input == NULL)
+        return ctl_out_of_memory();
+    if (edited == NULL && strcmp(path, "-") == 0 && (input = ctl_read_stdin(&len)) == NULL)
         return CTL_FAILED;
     return ctl_files_collect(files, path, input, len, &err) == GTM_OK
                ? CTL_OK

@@ -20,13 +20,14 @@ struct ctl_intent_files {
 };
 
 /* Reads the file at path and all that it names, and refuses what a cluster cannot store. `input`,
- * unless NULL, is taken as the text instead, with names relative to the working directory. Errors
+ * unless NULL, is taken as the text instead. Errors
  * are those of gtm_manifest_add and _check, gtm_file_names_main and gtm_fs_read. Needs
  * ctl_files_fini in either case. */
 int ctl_files_collect(struct ctl_intent_files *files, const char *path, char *input, size_t len,
                       struct gtm_error *err) GTM_MUST_CHECK;
-/* The same for a command ("-": standard input). CTL_OK, or an exit code after having said why. */
-int ctl_files_read(struct ctl_intent_files *files, const char *path);
+/* The same for a command ("-": standard input). `edited`, unless NULL, is copied as the text.
+ * CTL_OK, or an exit code after having said why. */
+int ctl_files_read(struct ctl_intent_files *files, const char *path, const char *edited);
 void ctl_files_fini(struct ctl_intent_files *files);
 /* Uploads what is missing (saying how far it is on a terminal) and makes the list of files for the
  * request; new. */

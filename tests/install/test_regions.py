@@ -92,6 +92,8 @@ def await_problems(bed, names):
 
 def test_a_region_is_lost_and_the_hints_lead_through_it(bed):
     assert sql(bed, FIRST, "CREATE TABLE orders AS SELECT 'first' AS item") == "SELECT 1\n"
+    bed.must("grep 'mode: auto' shop/cluster.yaml && sed -i 's/mode: auto/mode: approve/' shop/cluster.yaml")  # so that there is an incident
+    bed.must("gtmctl apply -f shop/cluster.yaml --yes --wait")
     bed.lose(FIRST)
     await_problems(bed, {"ApprovalWaits", "RegionDown", "StoreMemberAway", "NodeMissing", "PoolDegraded"})
     until(lambda: any(alert["name"] == "ApprovalWaits" for alert in bed.alerts), "the alert has arrived")

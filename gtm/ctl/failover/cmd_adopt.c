@@ -3,14 +3,19 @@
  * gtmctl replication adopt: has the agents inspect running databases, and then applies the file
  * that adds them.
  */
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/failover/automatic.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
+#include "gtm/model/revision/manifest.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define POLL_MS       100
 #define TRIAL_WAIT_MS 8000u /* an agent that has just started listens for a rival first */
@@ -173,6 +178,28 @@ static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
     return refused ? CTL_BLOCKED : rc;
 }
 
+/* Returns the file's text with automatic failover, or NULL if it is to stay as it is. A database
+ * cluster that gtm has already keeps the mode that its file gave it. */
+static char *with_automatic_failover(struct ctl *ctl)
+{
+    struct gtm_json *group = NULL;
+    char *text = NULL, *edited = NULL;
+    size_t len = 0;
+
+    if (strcmp(ctl->file, "-") != 0 && access(ctl->file, W_OK) == 0 &&
+        gtm_fs_read(ctl->file, GTM_MANIFEST_FILE_MAX, &text, &len, NULL) == GTM_OK &&
+        ctl_request_quietly(ctl, "GET", ctl_path("/api/v1/groups/%s", ctl->argv[0]), NULL,
+                            &group) == 404)
+        edited = ctl_with_automatic_failover(ctl->file, text, len, ctl->argv[0]);
+    if (edited != NULL)
+        ctl_hint("The adoption adds failover: {mode: auto} to %s, so that gtm fails over by itself "
+                 "whenever that loses nothing. To be asked each time, write mode: approve there.",
+                 ctl->file);
+    gtm_json_free(group);
+    gtm_free(text);
+    return edited;
+}
+
 int ctl_replication_adopt(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;
@@ -185,7 +212,9 @@ int ctl_replication_adopt(struct ctl *ctl)
     ctl->repeatable = true;         /* the inspection changes nothing */
     int rc = get_trial(ctl, &root); /* a standalone node says so, before files are sent */
     gtm_json_free(root);
+    char *edited = rc == CTL_OK ? with_automatic_failover(ctl) : NULL;
     if (rc == CTL_OK)
-        rc = ctl_apply_if(ctl, may_adopt);
+        rc = ctl_apply_if(ctl, edited, may_adopt);
+    gtm_free(edited);
     return rc != CTL_OK || ctl->dry_run || ctl->no_wait ? rc : ctl_await_whole(ctl);
 }

@@ -356,7 +356,7 @@ static int change_members(struct ctl *ctl, const struct member_change *change)
         return ctl_fail(
             CTL_USAGE, "members are part of the configuration: edit your file, and name it with -f "
                        "cluster.yaml");
-    int rc = ctl_apply_if(ctl, change->kind == ADD ? may_add : may_remove);
+    int rc = ctl_apply_if(ctl, NULL, change->kind == ADD ? may_add : may_remove);
     return rc != CTL_OK || ctl->dry_run || ctl->no_wait ? rc : follow_change(ctl, change);
 }
 
