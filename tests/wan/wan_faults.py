@@ -21,6 +21,7 @@ GRAY = ("errors", "slowness", "slow-disk")
 HARMS = [*itertools.product(("kill", "freeze", "cut"), ("proxy", "primary", "node", "etcd member", "region")),
          *itertools.product(("kill", "freeze"), ("application", "agent"))]
 KINDS = [f"{verb}-{part.split()[0]}" for verb, part in HARMS] + ["stalls", "loss", "switchover", "drill", "configuration", *GRAY]
+LOSSES = "losses"  # of the primary's region, each region in turn; only by name
 Fault = collections.namedtuple("Fault", "kind away lasts_s seed")  # away: 0 for the primary's region, else which of the other two
 Minute = collections.namedtuple("Minute", "fault region primary began whole refusal")
 
@@ -28,6 +29,8 @@ Minute = collections.namedtuple("Minute", "fault region primary began whole refu
 def plan(seed, minutes, kinds=KINDS, upgrade=False):
     """Every kind comes once before any comes again. Half of the faults are in the primary's region."""
     chance, order = random.Random(seed), ["upgrade"] * upgrade
+    if LOSSES in kinds:
+        return [Fault(LOSSES, 0, LASTS_S[0] + chance.random(), 0) for _ in range(minutes)]
     while len(order) < minutes:
         order += chance.sample(kinds, len(kinds))
     return [Fault(kind, 0 if kind.endswith(("primary", "disk")) else chance.choice((0, 0, 1, 2)), chance.uniform(*LASTS_S), chance.random())
@@ -66,6 +69,15 @@ class Faults:
             self.shop.kill(self.shop.pids_of(region, part))
             yield
             self.shop.start_part(region, part)
+
+    @contextlib.contextmanager
+    def losses(self, _, region, __):
+        with self.kill(region, "region"):
+            yield
+        primary, following = self.shop.wait_whole(), (region + 1) % len(ALL)
+        if primary != following:
+            self.shop.prepare_switch(primary, following)
+            self.shop.switch(primary, following)
 
     @contextlib.contextmanager
     def freeze(self, region, part):

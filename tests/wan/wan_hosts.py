@@ -103,8 +103,8 @@ class HostsBed(Bed):
         host.ctl("db", "enroll", "orders", "--standby" if region else "--listen", "--yes")
 
     def edit_cluster_file(self, text):
-        text = re.sub(r"^# (?!yaml-language-server|capacity|alerts|  - to:)", "", text, flags=re.M)
-        return replaced(text, ("{mode: approve", "{mode: auto, cooldown: 0s"))
+        """Uncomments the database and the drill."""
+        return re.sub(r"^# (?!yaml-language-server|capacity|alerts|  - to:)", "", text, flags=re.M)
 
     def add_proxy(self, region, *flags):
         host, pgbouncer = self.hosts[region], TOOLS / "pgbouncer-1.24" / "bin" / "pgbouncer"

@@ -24,13 +24,13 @@ PLACES = (3, 4, 5)  # of the users of a, b and c
 LAST_MILE_MS = 10
 TICK_US = 2000      # of the network
 LIMITS = ("prlimit", "--nofile=16384")
-Load = collections.namedtuple("Load", "rate workers proxy_flags")  # of requests in each place; of the application in each region
+Load = collections.namedtuple("Load", "rate workers")  # of requests in each place; of the application in each region
 Request = collections.namedtuple("Request", "id due ms ok tries")
 Part = collections.namedtuple("Part", "words ports")  # one of the words is in its command line
 PARTS = {"proxy": Part(("web.cfg",), (80, 8080)), "application": Part(("shop.js",), ()), "primary": Part(("postgres: ", "bin/postgres"), (5432,)),
          "etcd member": Part(("bin/etcd", "etcd\0--name"), (2379, 2380))}
 
-# As guides/haproxy.md, without TLS, and with a health check that notices a frozen application.
+# It knows nothing of gtm. It forwards to the other regions while its own application is dead or frozen.
 HAPROXY = """\
 global
     nbthread 1
@@ -43,35 +43,28 @@ defaults
     timeout check 2s
     timeout client 1m
     timeout server 1m
-    default-server weight 100 agent-addr {at} agent-port 8054 agent-inter 250ms
 frontend users
     bind {at}:80
-    monitor-uri /healthz
+    monitor-uri /
     monitor fail if {{ nbsrv(app) eq 0 }}
-    use_backend elsewhere if {{ nbsrv(gtm) eq 0 }} {{ nbsrv(elsewhere) gt 0 }} || {{ nbsrv(app) eq 0 }}
+    use_backend elsewhere if {{ nbsrv(app) eq 0 }}
     default_backend app
 frontend proxies
     bind {at}:8080
     monitor-uri /healthz
     monitor fail if {{ nbsrv(app) eq 0 }}
     default_backend app
-frontend stats
-    bind {at}:8404
-    stats enable
-    stats uri /stats
 backend app
     option httpchk GET /
     http-reuse always
     server app 127.0.0.1:8000 check inter 500ms fall 2
-backend gtm
-    server own 127.0.0.1:1 {own}
 backend elsewhere
     option httpchk GET /healthz
 {elsewhere}"""
 
 
 class Shop(Bed):
-    """A subclass has the part "agent" and perhaps "node", and resolver_zone(), database_url, agent_check(region),
+    """A subclass has the part "agent" and perhaps "node", and resolver_zone(), database_url,
     start_part(region, part), drill(), misconfigure(chance), restore_configuration() and upgrade()."""
     sites = ALL + PLACES
     parts = PARTS
@@ -87,8 +80,6 @@ class Shop(Bed):
             return last_miles + (self.setup.round_trips_ms[sum(regions) - 1] if regions[0] != regions[1] else 0)
         self.wan.spread([between(*pair) for pair in itertools.combinations(self.sites, 2)], self.setup.loss_percent, self.setup.mbit)
         self.wan.say(f"tick {TICK_US}")
-        for region in ALL:
-            self.wan.set_congestion_control(region, "bbr")
 
     def pids_of(self, region, part):
         return [pid for pid in self.pids(region) if proc(pid, "comm") != "slow_disk\n"
@@ -149,11 +140,8 @@ class Shop(Bed):
 
     def configure_shop(self):
         for r in ALL:
-            self.configure_proxy(r)
-
-    def configure_proxy(self, region):
-        elsewhere = "".join(f"    server {NAMES[r]} {address(r)}:8080 check {self.agent_check(r)}\n" for r in others(region))
-        self.write(f"{NAMES[region]}/web.cfg", HAPROXY.format(at=address(region), own=self.agent_check(region), elsewhere=elsewhere))
+            elsewhere = "".join(f"    server {NAMES[other]} {address(other)}:8080 check\n" for other in others(r))
+            self.write(f"{NAMES[r]}/web.cfg", HAPROXY.format(at=address(r), elsewhere=elsewhere))
 
     def start_part(self, region, part):
         folder = self.dir / NAMES[region]

@@ -38,9 +38,6 @@ class PatroniShop(Shop, PatroniBed):
         self.start_haproxy(region)
         super().start_shop(region)
 
-    def agent_check(self, region):
-        return ""
-
     def start_part(self, region, part):
         """Patroni starts PostgreSQL."""
         if part == "agent":

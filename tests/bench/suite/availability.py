@@ -75,7 +75,7 @@ def measure(options, report, system, shop_class, faults):
     setup = failover.setup_of(options, logs=f"{options.keep_logs or common.BENCH}/availability-{system}-{options.seed}",
                               patroni=failover.TIMERS[options.patroni])
     common.say(f"{system}: the logs go to {setup.logs}")
-    users = Load(max(1, round(options.request_rate / len(PLACES))), options.workers, options.proxy_flags.split())
+    users = Load(max(1, round(options.request_rate / len(PLACES))), options.workers)
     with shop_class(setup, users) as shop, processor_time() as seconds:
         shop.wan.late_ms()
         minutes = wan_faults.play(shop, faults, common.say)
@@ -93,8 +93,8 @@ def measure(options, report, system, shop_class, faults):
 def run(options, report, _scratch, _net):
     applications.prepare(options)
     shops = {failover.GTM: GtmShop} | ({} if options.no_peers else {failover.PATRONI: PatroniShop})
-    faults = wan_faults.plan(options.seed, options.availability_minutes,
-                             [kind for kind in wan_faults.KINDS if kind in (options.scenario or ())] or wan_faults.KINDS, upgrade=bool(options.bin))
+    kinds = [kind for kind in (*wan_faults.KINDS, wan_faults.LOSSES) if kind in (options.scenario or ())]
+    faults = wan_faults.plan(options.seed, options.availability_minutes, kinds or wan_faults.KINDS, upgrade=bool(options.bin))
     results = {}
     try:
         for system, shop_class in shops.items():  # one after the other, since each needs the whole machine

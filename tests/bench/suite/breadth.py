@@ -7,7 +7,6 @@ command that has --dry-run gets it. So a new entry is measured without a change 
 import contextlib
 import dataclasses
 import os
-import random
 import re
 import shutil
 import subprocess
@@ -295,7 +294,7 @@ def tell(report, usual, tenfold):
 
 
 def run(options, report, scratch, net):  # pylint: disable=unused-argument
-    seed = random.randrange(1, 1 << 32) if options.given_seed is None else options.given_seed
+    seed = options.seed
     print(f"\nbreadth: seed {seed}; repeat it with --seed {seed}", flush=True)
     entries = [entry for entry in (*commands(), *routes(), *views()) if re.search(options.only or "", entry[1])]
     found, sizes, rest = [], [breadth_world.size_of(divisor) for divisor in ((100, 10) if options.quick else (10, 1))], []
