@@ -58,7 +58,6 @@ nav:
           - Run gtm on Kubernetes: guides/kubernetes.md
   - Operations:
       - Production checklist: operations/checklist.md
-      - Serve every request through a failover: operations/availability.md
       - On call: operations/on-call.md
       - Problems: problems.md
       - Daily operations: operations/operate.md
