@@ -3,11 +3,12 @@
  * Notices that this process is on the losing side of a partition. A failover does not wait for that
  * side, so its names, proxies and health checks must stop leading to the old primary by themselves.
  *
- * No primary is replaced before it has been silent for failover.after. So a group counts as cut off
- * when, for that long, neither etcd has been heard nor enough of the standbys that the primary
- * needs have accepted a connection, while another member still does. It stays so until etcd or
- * those standbys are back. The loss of etcd alone changes nothing, and neither does a member that
- * this process has never reached, as behind a firewall. At most 128 members are tried at a time.
+ * No successor writes before the primary has been silent for failover.after. So a group counts as
+ * cut off when, for that long, neither etcd has been heard nor enough of the standbys that the
+ * primary needs have accepted a connection, while another member still does. It stays so until etcd
+ * or those standbys are back. The loss of etcd alone changes nothing, and neither does a member
+ * that this process has never reached, as behind a firewall. At most 128 members are tried at a
+ * time.
  *
  * No proof of safety for writes rests on this. Part of table.c, on its thread; `cuts` may be NULL
  * everywhere.

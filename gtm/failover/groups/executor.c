@@ -119,6 +119,9 @@ static void probe_and_vote(struct tracked_group *tracked, struct repl_view *view
     tracked->probe = view->probe;
     tracked->probed_epoch = view->own->epoch;
     pthread_mutex_unlock(&x->mutex);
+    int64_t left_ms = (int64_t)repl_silence_limit_ms(view) - view->probe.silent_ms;
+    if (left_ms > 0 && left_ms < TICK_MS) /* a failover may be due then */
+        gtm_timer_soon(x->tick, (uint64_t)left_ms);
     if (!due)
         return;
     repl_key(tracked->name, "seen", x->region, key);

@@ -9,6 +9,7 @@
 #include "gtm/reach/reach.h"
 #include "replication/core/checks/age.h"
 #include "replication/core/checks/condition.h"
+#include "replication/core/failover/machine.h"
 
 #include <errno.h>
 #include <event2/event.h>
@@ -19,11 +20,13 @@
 
 #define EVERY_MS 500u  /* each costs the server a process */
 #define CHEAP_MS 200u  /* where it does not */
+#define AUTO_MS  290u  /* where the failover does not wait for a person */
 #define AGAIN_MS 150u  /* while an answer is overdue */
+#define FINAL_MS 90u   /* in the last EVERY_MS before a failover */
 #define WAIT_MS  1000u /* for two round trips, when nothing is known of the distance */
 /* of the time between two polls: the rest may be this node's own pause */
 #define WATCHED_MS 500u
-#define TRIES_MAX  8
+#define TRIES_MAX  16
 
 struct probe;
 struct attempt {
@@ -39,14 +42,15 @@ struct attempt {
  * try waits for failover.after, so that a server which is only slow is not silent. */
 struct probe {
     struct attempt tries[TRIES_MAX];
-    uint64_t began_ms;    /* of the last try */
-    uint64_t due_ms;      /* when the first try since the last answer should have had one; or 0 */
-    uint64_t answered_ms; /* 0 = never */
-    uint64_t back_ms;     /* as in struct repl_probe */
-    uint32_t usual_ms;    /* that an answer takes */
-    uint32_t dialed_ms;   /* that the last connection took to make, at least 1; 0 = none was made */
-    uint32_t silent_ms;   /* as of the last poll */
-    bool unable;          /* this node could not make the last try */
+    uint64_t began_ms;     /* of the last try */
+    uint64_t due_ms;       /* when the first try since the last answer should have had one; or 0 */
+    uint64_t answered_ms;  /* 0 = never */
+    uint64_t connected_ms; /* when a try last got a connection */
+    uint64_t back_ms;      /* as in struct repl_probe */
+    uint32_t usual_ms;     /* that an answer takes */
+    uint32_t dialed_ms; /* that the last connection took to make, at least 1; 0 = none was made */
+    uint32_t silent_ms; /* as of the last poll */
+    bool unable;        /* this node could not make the last try */
     int error;
 };
 
@@ -128,6 +132,18 @@ static void fail_attempt(struct attempt *t, int fd, int error)
     close_attempt(t);
 }
 
+/* The first connection after a stall of the network comes a round trip before its answer. That
+ * answer is waited for, so that the stall ends as early as it can be seen to. */
+static void note_connection(const struct attempt *t)
+{
+    struct probe *p = t->probe;
+    uint64_t now_ms = gtm_mono_ms(gtm_clock_system()), took_ms = now_ms - t->began_ms + 1;
+    p->dialed_ms = took_ms < WAIT_MS / 2 ? (uint32_t)took_ms : WAIT_MS / 2;
+    if (p->silent_ms >= REPL_VOTE_DOWN_MS && now_ms - p->connected_ms >= WAIT_MS && p->due_ms)
+        p->due_ms += p->usual_ms + AGAIN_MS;
+    p->connected_ms = now_ms;
+}
+
 static void on_socket(evutil_socket_t fd, short what, void *arg)
 {
     struct attempt *t = arg;
@@ -135,10 +151,8 @@ static void on_socket(evutil_socket_t fd, short what, void *arg)
     socklen_t len = sizeof(error);
     if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len))
         error = errno;
-    if (!error && (what & EV_WRITE)) {
-        uint64_t took_ms = gtm_mono_ms(gtm_clock_system()) - t->began_ms + 1;
-        t->probe->dialed_ms = took_ms < WAIT_MS / 2 ? (uint32_t)took_ms : WAIT_MS / 2;
-    }
+    if (!error && (what & EV_WRITE))
+        note_connection(t);
     if (error)
         fail_attempt(t, fd, error);
     else if (what & EV_READ)
@@ -184,6 +198,18 @@ static void begin_attempt(const struct gtm_vantage *v, struct probe *p,
     p->due_ms = p->unable ? 0 : p->due_ms ? p->due_ms : now_ms + p->usual_ms;
 }
 
+static uint32_t interval_ms(const struct repl_view *view, uint64_t silent_ms)
+{
+    const struct repl_spec *spec = view->spec;
+    uint64_t after_ms = repl_silence_limit_ms(view);
+    if (silent_ms < after_ms && silent_ms + EVERY_MS >= after_ms)
+        return FINAL_MS;
+    /* Each try stays in the backlog of a server that hangs, so the hurry must end. */
+    if (silent_ms >= AGAIN_MS && silent_ms < after_ms + REPL_FRESH_MS)
+        return AGAIN_MS;
+    return repl_traits(spec)->in_memory ? CHEAP_MS : spec->automatic ? AUTO_MS : EVERY_MS;
+}
+
 /* Ends the tries that have waited long enough, and counts the silence, except for unwatched_ms
  * since the last poll. Returns true if the next try may begin. */
 static bool advance_probe(struct probe *p, const struct repl_view *view, uint64_t unwatched_ms)
@@ -192,16 +218,12 @@ static bool advance_probe(struct probe *p, const struct repl_view *view, uint64_
     uint32_t after_ms = repl_after_ms(view->spec);
     for (int i = 0; i < TRIES_MAX; i++)
         if (p->tries[i].event &&
-            now_ms - p->tries[i].began_ms >= (i ? WAIT_MS + p->usual_ms : after_ms))
+            now_ms - p->tries[i].began_ms >= (i ? WAIT_MS : after_ms) + p->usual_ms)
             end_attempt(&p->tries[i], ETIMEDOUT);
     p->due_ms += p->due_ms ? unwatched_ms : 0;
     uint64_t silent_ms = p->due_ms && now_ms > p->due_ms ? now_ms - p->due_ms : 0;
     p->silent_ms = silent_ms < UINT32_MAX ? (uint32_t)silent_ms : UINT32_MAX;
-    /* Each try stays in the backlog of a server that hangs, so the hurry must end. */
-    bool hurries = silent_ms >= AGAIN_MS && silent_ms < after_ms + (uint64_t)REPL_FRESH_MS;
-    return now_ms - p->began_ms >= (hurries                              ? AGAIN_MS
-                                    : repl_traits(view->spec)->in_memory ? CHEAP_MS
-                                                                         : EVERY_MS);
+    return now_ms - p->began_ms >= interval_ms(view, silent_ms);
 }
 
 /* Stays with one that answers; else the next, if possible one that is not lost with the primary. */

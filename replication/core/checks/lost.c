@@ -120,7 +120,8 @@ static bool is_long_enough(const struct repl_view *view, const struct repl_probe
     uint32_t after_ms = repl_after_ms(view->spec);
     if (!view->probe.runs)
         return !vote->silent_ms || vote->silent_ms >= after_ms;
-    return view->probe.silent_ms >= after_ms || vote->silent_ms >= after_ms + REPL_FRESH_MS;
+    return view->probe.silent_ms >= repl_silence_limit_ms(view) ||
+           vote->silent_ms >= after_ms + REPL_FRESH_MS;
 }
 
 static struct votes count_votes(const struct repl_view *view)
@@ -164,7 +165,8 @@ static bool is_lost_by_silence(const struct repl_view *view, const struct votes 
     const struct repl_traits *traits = repl_traits(view->spec);
     const char *name = primary_name(view);
     unsigned vantages = view->spec->vantages;
-    uint32_t after_ms = repl_after_ms(view->spec), confirm = confirming_standbys(view, after_ms);
+    uint32_t after_ms = repl_after_ms(view->spec);
+    uint32_t confirm = confirming_standbys(view, repl_silence_limit_ms(view));
     char set[REPL_SET_BYTES];
     if (!is_majority(view, votes->fresh)) {
         repl__fmt(out, "%u of %u regions cannot reach %s; a failover needs %u", votes->fresh,

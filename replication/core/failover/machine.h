@@ -223,6 +223,10 @@ static inline bool repl_is_moving(const struct repl_own *own)
 
 /* --- the state of a group; all but the last three need an initialised one --- */
 
+/* Returns for how long a node's own probes must get no answer. That is failover.after, but its
+ * default is for the successor's first write: a direct failover begins earlier by its first commit.
+ */
+uint32_t repl_silence_limit_ms(const struct repl_view *view);
 /* Returns true if the primary of an ACTIVE group is confirmed lost. out (may be NULL) gets the
  * evidence either way. */
 bool repl_is_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);

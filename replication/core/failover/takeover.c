@@ -29,6 +29,8 @@
 
 /* Between nearer members two commits cost less than the chance to call the failover off. */
 #define FAR_MS 30u
+/* What is left of the default wait outlasts a stall of 2.5 s and a probe's round trip. */
+#define HEAD_START_MS 250u
 
 bool repl__suits_direct(const struct repl_view *view)
 {
@@ -45,6 +47,19 @@ bool repl__suits_direct(const struct repl_view *view)
         far |= old->db.followers[m].round_trip_ms >= FAR_MS && report->commit_ms >= FAR_MS;
     }
     return far;
+}
+
+/* The claim and the target's first write take longer than a report of either voter. So whoever is
+ * cut off with the primary still has all of failover.after to stop its reads (store/cut.h). */
+uint32_t repl_silence_limit_ms(const struct repl_view *view)
+{
+    uint32_t early_ms = 0;
+    uint32_t voters =
+        !view->spec->after_ms && repl__suits_direct(view) ? view->sync->seal.voters : 0;
+    for (; voters; voters &= voters - 1)
+        if (view->reports[__builtin_ctz(voters)]->commit_ms > early_ms)
+            early_ms = view->reports[__builtin_ctz(voters)]->commit_ms;
+    return repl_after_ms(view->spec) - (early_ms < HEAD_START_MS ? early_ms : HEAD_START_MS);
 }
 
 bool repl__is_within_fork(const struct repl_own *own, struct repl_position end)

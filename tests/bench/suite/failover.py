@@ -60,7 +60,7 @@ PREFER = {**ONE_SITE, "failover": {"prefer": "same_region"}}
 LOCAL = {**ONE_SITE, "group": {"sync": {"standbys": "same_region"}}}
 LOG_VOTER = {"log_voter": True, "round_trips_ms": (80, 8, 80)}
 PLACE_LOST_S, COMMIT_MS, BLOCKED_S = (5, 5), 12, 1  # bars with a log voter
-PLANNED_S, LOST_S, SOON_S, REJOIN_S = (0.5, 1.5), (4.5, 6), (3, 4.5), (10, 20)  # bars: median and worst
+PLANNED_S, REGION_S, LOST_S, SOON_S, REJOIN_S = (0.5, 1.5), (3.5, 4), (4.5, 6), (3, 4.5), (10, 20)  # bars: median and worst
 THERE_AND_BACK = ("switchover", "switchback")
 
 # events: methods of wan_rounds.Round, played in turn in each round. setup: fields of wan_bed.Setup. peer: Patroni plays it, too.
@@ -68,7 +68,7 @@ Scenario = collections.namedtuple("Scenario", "title events bar_s setup peer", d
 SCENARIOS = {
     "switchover": Scenario("switchover", THERE_AND_BACK, PLANNED_S, peer=True),
     "postgres": Scenario("PostgreSQL killed, its host alive", ("postgres",), (1.5, 2.5), peer=True),
-    "region": Scenario("region lost with etcd's leader", ("region",), LOST_S, peer=True),
+    "region": Scenario("region lost with etcd's leader", ("region",), REGION_S, peer=True),
     "cut": Scenario("region cut off", ("cut",), LOST_S, peer=True),
     "cut-out": Scenario("region cannot send", ("cut_out",), LOST_S, peer=True),
     "cut-in": Scenario("region cannot receive", ("cut_in",), LOST_S, peer=True),
@@ -76,7 +76,7 @@ SCENARIOS = {
     "cut-soon": Scenario("region cut off, after: 1.2s", ("cut",), SOON_S, SOON),
     "cut-out-soon": Scenario("region cannot send, after: 1.2s", ("cut_out",), SOON_S, SOON),
     "cut-in-soon": Scenario("region cannot receive, after: 1.2s", ("cut_in",), SOON_S, SOON),
-    "region-follower": Scenario("region lost, etcd's leader elsewhere", ("region_of_follower",), LOST_S),
+    "region-follower": Scenario("region lost, etcd's leader elsewhere", ("region_of_follower",), REGION_S),
     "behind": Scenario("region lost, one standby 256 MB behind in replay", ("behind",), LOST_S),
     "host": Scenario("host lost, prefer: same_region", ("host",), None, PREFER),
     "host-local": Scenario("host lost, synchronous standby in its region", ("host",), None, LOCAL),
@@ -266,7 +266,7 @@ def tell(report, results):
             bar(f"{title}: longest wait of a commit afterwards", later, (BLOCKED_S, BLOCKED_S))
         if name == "etcd" and system == GTM:
             report.bar(f"{title}: promotions", str(total(rounds, "promotions")), whole and not total(rounds, "promotions"), "0")
-    if rejoin := times([r for r in ours if SCENARIOS[r["scenario"]].bar_s in (LOST_S, SOON_S)], "rejoin_s"):
+    if rejoin := times([r for r in ours if SCENARIOS[r["scenario"]].bar_s in (REGION_S, LOST_S, SOON_S)], "rejoin_s"):
         bar("old primary back → two voters again", rejoin, REJOIN_S)
     bar_of_safety(report, ours)
     report.table("Seconds without an acknowledged write, median / worst",
@@ -302,7 +302,7 @@ def run(options, report, _scratch, _net):
     jobs, results = [], []
     for name in [name for name in options.scenario or SCENARIOS if name in SCENARIOS]:
         counts = dict.fromkeys((GTM, PATRONI), options.failover_rounds)
-        if SCENARIOS[name].bar_s in (LOST_S, SOON_S):
+        if SCENARIOS[name].bar_s in (REGION_S, LOST_S, SOON_S):
             counts[GTM] = options.region_rounds or counts[GTM]
             counts[PATRONI] = options.peer_rounds or counts[GTM]
         for system in [GTM] + [PATRONI] * (SCENARIOS[name].peer and not options.no_peers):

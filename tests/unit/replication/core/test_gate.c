@@ -298,6 +298,24 @@ static void a_failover_that_could_be_direct_waits_for_the_report_of_both_voters(
     assert_int_equal(change.own.direct.timeline, 2);
 }
 
+static void a_direct_failover_begins_earlier_by_its_commit(void **state)
+{
+    vote_the_primary_down();
+    view.probe = (struct repl_probe){.runs = true, .silent_ms = 2800};
+    assert_int_equal(repl_silence_limit_ms(&view), 3000);
+    for (int m = 0; m < MEMBERS; m++) {
+        reports[m].db.has_keeper = true;
+        reports[m].commit_ms = reports[A].db.followers[m].round_trip_ms = 80;
+    }
+    assert_false(repl_is_lost(&view, NULL));
+    reports[C].commit_ms = 200;
+    assert_true(repl_is_lost(&view, NULL));
+    reports[C].commit_ms = 900;
+    assert_int_equal(repl_silence_limit_ms(&view), 2750);
+    spec.after_ms = 3000;
+    assert_int_equal(repl_silence_limit_ms(&view), 3000);
+}
+
 static void wal_that_a_standby_never_got_is_no_backlog(void **state)
 {
     static struct repl_change change;
@@ -487,6 +505,7 @@ int main(void)
         TEST(the_largest_epochs_keep_their_order),
         TEST(a_rule_that_closes_during_the_replay_stops_an_undo),
         TEST(a_group_that_asks_without_an_operation_is_blocked),
+        TEST(a_direct_failover_begins_earlier_by_its_commit),
         cmocka_unit_test_setup(a_rule_that_closes_before_the_claim_stops_a_switchover, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

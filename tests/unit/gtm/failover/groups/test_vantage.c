@@ -47,7 +47,9 @@ static uint32_t silence_after(const char *answer)
     static struct repl_spec spec = {
         .driver = REPL_MARIADB, .members_count = 1, .members = {{.address = "127.0.0.1"}}};
     static const struct repl_own own = {.epoch = 1, .state = REPL_ACTIVE};
-    struct repl_view view = {.spec = &spec, .own = &own, .now_ms = gtm_mono_ms(gtm_clock_system())};
+    static const struct repl_sync sync;
+    struct repl_view view = {
+        .spec = &spec, .own = &own, .sync = &sync, .now_ms = gtm_mono_ms(gtm_clock_system())};
     struct repl_probe_vote vote;
     int listener = socket(AF_INET, SOCK_STREAM, 0);
     spec.members[0].port = ntohs(test_listen(listener, 4).sin_port);
