@@ -39,6 +39,9 @@
 #define SMALL_ERROR  0.05 /* twice nearly nothing is no reason to drop out */
 #define COVERAGE_MIN 0.90
 #define LEARN_S      (UINT64_C(2) * 86400)
+/* One second's demand scatters more than the mean of a slot, for which the bound is made. */
+#define SURGE_FROM 1.2  /* times the bound, */
+#define SURGE_MIN  0.01 /* plus this share of the capacity */
 
 const unsigned policy_horizon_s[POLICY_HORIZONS] = {300, 1800};
 const char *const policy_basis_names[POLICY_BASES] = {"factors", "days", "weeks"};
@@ -107,8 +110,12 @@ void policy_forecast_reset(struct policy_forecast *f, const struct policy_foreca
     memset(f, 0, sizeof(*f));
     f->conf = kept;
     f->first = f->newest = -1;
-    f->outlook = (struct policy_outlook){
-        .expected = {-1, -1}, .bound = {-1, -1}, .error = -1, .usual_error = -1, .coverage = -1};
+    f->outlook = (struct policy_outlook){.expected = {-1, -1},
+                                         .bound = {-1, -1},
+                                         .error = -1,
+                                         .usual_error = -1,
+                                         .coverage = -1,
+                                         .present_bound = -1};
 }
 
 struct policy_forecast *policy_forecast_new(const struct policy_forecast_conf *conf)
@@ -380,6 +387,7 @@ const struct policy_outlook *policy_forecast_update(struct policy_forecast *f,
             continue;
         if (value >= 0)
             compare_days(f, history, f->next, value);
+        f->outlook.present_bound = f->outlook.bound[POLICY_NEAR];
         for (int h = 0; h < POLICY_HORIZONS; h++)
             predict(f, history, f->next, (enum policy_horizon)h);
     }
@@ -388,6 +396,22 @@ const struct policy_outlook *policy_forecast_update(struct policy_forecast *f,
 
 /* --- what it means --- */
 
+struct policy_outlook policy_outlook_with_demand(const struct policy_outlook *outlook,
+                                                 double demand, double capacity)
+{
+    struct policy_outlook o = *outlook;
+    double foreseen = fmax(o.present_bound, o.bound[POLICY_NEAR]);
+    if (o.expected[POLICY_NEAR] < 0)
+        return o;
+    o.surge = demand > SURGE_FROM * foreseen + SURGE_MIN * fmax(capacity, 0);
+    for (int h = 0; h < POLICY_HORIZONS; h++) {
+        double rise = o.surge ? fmax(demand - o.expected[h], 0) : 0;
+        o.expected[h] += rise;
+        o.bound[h] = fmax(o.bound[h] + rise, demand);
+    }
+    return o;
+}
+
 enum policy_urgency policy_forecast_urgency(const struct policy_outlook *o, double capacity)
 {
     if (capacity < 0 || o->expected[POLICY_NEAR] < 0)
@@ -395,7 +419,8 @@ enum policy_urgency policy_forecast_urgency(const struct policy_outlook *o, doub
     if (fmax(o->expected[POLICY_NEAR], o->expected[POLICY_FAR]) > capacity)
         return POLICY_URGENT;
     double bound = fmax(o->bound[POLICY_NEAR], o->bound[POLICY_FAR]);
-    return bound > 0 && bound >= POLICY_PREPARE_FROM * capacity ? POLICY_PREPARE : POLICY_STABLE;
+    return o->surge || (bound > 0 && bound >= POLICY_PREPARE_FROM * capacity) ? POLICY_PREPARE
+                                                                              : POLICY_STABLE;
 }
 
 enum policy_forecast_state policy_forecast_state_of(const struct policy_outlook *o,

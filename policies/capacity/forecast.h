@@ -50,6 +50,8 @@ struct policy_outlook {
     /* It is not trusted: now or within the last twelve slots, the error was twice the usual one and
      * above 5 %, or the coverage below 90 %. */
     bool dropped;
+    double present_bound; /* the near bound of one slot earlier, which was meant for the present */
+    bool surge;           /* see policy_outlook_with_demand */
 };
 
 struct policy_forecast;
@@ -63,9 +65,15 @@ void policy_forecast_reset(struct policy_forecast *forecast,
 const struct policy_outlook *policy_forecast_update(struct policy_forecast *forecast,
                                                     const struct policy_history *history);
 
+/* Returns the outlook in the light of the present demand, which the forecast learns only when its
+ * slot has ended. No bound is below that demand. A demand far above what was foreseen is a surge,
+ * and is expected to last. `demand` and `capacity` may be unknown. */
+struct policy_outlook policy_outlook_with_demand(const struct policy_outlook *outlook,
+                                                 double demand, double capacity);
+
 enum policy_urgency { POLICY_URGENCY_UNKNOWN = 0, POLICY_STABLE, POLICY_PREPARE, POLICY_URGENT };
 extern const char *const policy_urgency_names[4]; /* "unknown", "stable", "prepare", "urgent" */
-/* Returns urgent if more is expected than `capacity`, prepare if a bound reaches
+/* Returns urgent if more is expected than `capacity`, prepare in a surge or if a bound reaches
  * POLICY_PREPARE_FROM of it, and otherwise stable; unknown without a forecast or a capacity. */
 enum policy_urgency policy_forecast_urgency(const struct policy_outlook *outlook, double capacity);
 

@@ -41,7 +41,9 @@ const char *policy_forecast_describe(const struct policy_forecast_view *view,
         snprintf(capacity, sizeof(capacity), ", with capacity for %.13g",
                  round_figure(view->capacity));
     struct policy_local t = policy_local_time(&(struct policy_zone){0}, view->raises_from_ms);
-    if (view->state == POLICY_FORECAST_LEARNING)
+    if (o->surge)
+        snprintf(more, sizeof(more), "; the demand has surged above the forecast");
+    else if (view->state == POLICY_FORECAST_LEARNING)
         snprintf(more, sizeof(more), "; %s",
                  o->basis == POLICY_BY_FACTORS ? "by the clock's factors, until a day is known"
                                                : "it learns until two days are known");

@@ -153,9 +153,10 @@ bool forecasts__is_load_metric(const char *metric);
 
 /* --- show.c --- */
 
-/* A series as it is shown. `of` points into the strings here, so the struct must not be copied. */
+/* A series as it is shown. `of` points at the other members, so the struct must not be copied. */
 struct forecasts__view {
     struct policy_forecast_view of;
+    struct policy_outlook outlook;
     char source[GTM_NAME_MAX + 8], maximum_name[GTM_ACT_NAME_BYTES];
 };
 /* Fills *ret, which is valid until control returns to the loop. */

@@ -145,12 +145,12 @@ static void require_forecast(struct require_ctx *a, const struct policy_survey *
     const struct forecasts__series *s = forecasts__find(a->forecasts, a->fleet->pool, a->region);
     if (!s || !s->past || !s->past->outlook)
         return;
-    const struct policy_outlook *o = s->past->outlook;
     const struct gtm_start_times *starts = &a->reading->starts[POLICY_BURST];
     int64_t start_ms = starts->count ? starts->p90_ms : (int64_t)a->intent->capacity.burst_ms;
     struct forecasts__view view;
     char text[POLICY_FORECAST_TEXT];
     forecasts__make_view(a->forecasts, survey, s, &view);
+    const struct policy_outlook *o = view.of.outlook;
     /* With only utilisation reported there is no telling how many replicas a request needs. */
     bool comparable = s->past->in_replicas == a->in_replicas;
     gtm_site_plan_add(a->plan, &(struct gtm_requirement){

@@ -62,7 +62,9 @@ void forecasts__make_view(struct gtm_forecasts *forecasts, const struct policy_s
     int64_t now_ms = gtm_wall_ms(forecasts->host->common),
             since_ms = past->since_ms ? past->since_ms : now_ms;
     ret->of.history = &past->history;
-    ret->of.outlook = past->outlook;
+    ret->outlook = policy_outlook_with_demand(
+        past->outlook, s->in_replicas == in_replicas ? s->now : -1, ret->of.capacity);
+    ret->of.outlook = &ret->outlook;
     ret->of.growth = &past->growth;
     ret->of.state = policy_forecast_state_of(past->outlook, conf, past->known_slots * POLICY_SLOT_S,
                                              now_ms > since_ms ? now_ms - since_ms : 0);

@@ -135,13 +135,15 @@ static int add_item(const struct study *s, const struct series *one, struct gtm_
         .unit = "requests_per_s",
         .source = "file",
         .history = history,
-        .outlook = policy_forecast_update(forecast, history),
         .growth = &growth,
         .demand = policy_history_at(history, history->end - 1),
         .capacity = capacity_of(s, one->first_row),
         .maximum_name = "capacity",
         .survive_days = one->survive_days,
         .lost = intent && one->lost >= 0 ? intent->regions[one->lost].name : NULL};
+    struct policy_outlook outlook = policy_outlook_with_demand(
+        policy_forecast_update(forecast, history), view.demand, view.capacity);
+    view.outlook = &outlook;
     view.maximum = view.capacity;
     view.state = policy_forecast_state_of(
         view.outlook, NULL, policy_history_count_known(history, POLICY_HISTORY_SLOTS) * s->step_s,

@@ -164,6 +164,22 @@ def test_scaling_follows_prometheus_and_unknown_lowers_nothing(prom, clusters):
         assert counts() == [30, 18, 20] and "errors rises" in w.ctl("fleet", "why", "www")
 
 
+def test_a_surge_is_neither_above_the_bound_nor_stable(clusters):
+    def shown():
+        us = forecasts(w.node)[US]
+        return us["word"], us["demand"], min(ahead["bound"] or 0 for ahead in us["ahead"]) >= (us["demand"] or 1)
+
+    w = World(clusters)
+    for kube in clusters.values():
+        kube.wish(w.space, "www", 100)
+    with standalone_with(w, fleet_intent(w, [], capacity={"load": {"pool": "www", "verified": True}})):
+        w.until(shown, ("stable", 1000, True))
+        w.report(rps=3000)
+        w.until(shown, ("prepare", 3000, True), 15)
+        assert "has surged" in forecasts(w.node)[US]["text"]
+        assert w.node.metrics()[f'gtm_forecast_demand_bound{{pool="www",region="{US}",ahead="5m"}}'] >= 3000
+
+
 def demand_query(now_s):
     """A function of the time, so that Prometheus has 16 days: days, 25 % a month, and thrice as much each day from 5 minutes after now on."""
     jump = f"((time() - {now_s // 300 * 300 + 300}) % 86400 + 86400) % 86400"

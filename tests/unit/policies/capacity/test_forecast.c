@@ -100,6 +100,32 @@ static void factors_stand_in_and_silence_is_unknown(void **state)
     assert_true(o->expected[POLICY_NEAR] < 0 && o->bound[POLICY_FAR] < 0);
 }
 
+static void no_bound_is_below_the_present_demand(void **state)
+{
+    policy_history_put(&history, MONDAY + 120, 1400); /* 10:00 */
+    const struct policy_outlook *learned = policy_forecast_update(forecast, &history);
+    struct policy_outlook o = policy_outlook_with_demand(learned, -1, 9000);
+    assert_true(!o.surge && fabs(o.bound[POLICY_NEAR] - 1820) < 1);
+    o = policy_outlook_with_demand(learned, 1900, 9000);
+    assert_true(o.bound[POLICY_NEAR] == 1900 && o.bound[POLICY_FAR] == 1900);
+    assert_int_equal(policy_forecast_urgency(&o, 9000), POLICY_STABLE);
+    o = policy_outlook_with_demand(learned, 2800, 9000);
+    assert_true(fabs(o.expected[POLICY_NEAR] - 2800) < 1 && fabs(o.bound[POLICY_FAR] - 3220) < 1);
+    assert_int_equal(policy_forecast_urgency(&o, 9000), POLICY_PREPARE);
+    assert_int_equal(policy_forecast_urgency(&o, 2700), POLICY_URGENT);
+}
+
+static void a_fall_that_is_foreseen_is_no_surge(void **state)
+{
+    const struct policy_outlook *learned = NULL;
+    for (int64_t slot = MONDAY; slot <= MONDAY + 3 * DAY + 149; slot++) {
+        policy_history_put(&history, slot, slot % DAY > 100 && slot % DAY < 150 ? 3000 : 1000);
+        learned = policy_forecast_update(forecast, &history);
+    }
+    struct policy_outlook o = policy_outlook_with_demand(learned, 3000, 9000);
+    assert_true(learned->bound[POLICY_NEAR] < 1500 && o.bound[POLICY_NEAR] == 3000 && !o.surge);
+}
+
 static void it_advises_for_a_week_and_drops_out_when_wrong(void **state)
 {
     struct gtm_forecast_conf conf = {.advise_ms = 7 * DAY_MS};
@@ -422,6 +448,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(it_sees_noon_coming_also_with_gaps),
         TEST(factors_stand_in_and_silence_is_unknown),
+        TEST(no_bound_is_below_the_present_demand),
+        TEST(a_fall_that_is_foreseen_is_no_surge),
         TEST(it_advises_for_a_week_and_drops_out_when_wrong),
         TEST(any_series_gives_numbers),
         TEST(another_node_says_the_same_from_the_text),
