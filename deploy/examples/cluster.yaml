@@ -78,7 +78,7 @@ fleets:
     pool: www
     regions: [us-east, eu-west, ap-south]
     unit: requests_per_s
-    types: [{name: m5.xlarge, units: 2500, vcpu: 4, memory_gib: 16}]
+    types: [{name: m5.xlarge, vcpu: 4, memory_gib: 16}]
     prices: {file: prices.csv}
     mix: {spot_max: 0.5, spot_pool_max: 0.2, on_demand_min: 0.2, owned: {us-east: {m5.xlarge: 4}}}
     scaling:
@@ -92,6 +92,6 @@ fleets:
     schedules: [{cron: "0 6 * * *", timezone: UTC, min: 8}]
     events: [{name: flash-sale, at: 2026-12-01T18:00:00Z, for: 30m, factor: 3, lead: 10m}]
     provider: {kind: kubernetes, url: "https://10.0.1.6:6443", namespace: prod, object: deployments/www, token: {file: k8s.token}}
-capacity: {buffer: 0.30, survive: any_region, margin: 10%, hot_share: 0.6, tiers: {warm: 2m, burst: 5m}, budget_per_month: 40000}
+capacity: {buffer: 0.30, hot_share: 0.6, tiers: {warm: 2m, burst: 5m}, budget_per_month: 40000}
 alerts:
   - {match: {severity: critical}, to: [{webhook: "https://hooks.example.com/pager", format: pagerduty}], escalate: [10m, 30m]}

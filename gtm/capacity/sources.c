@@ -15,10 +15,12 @@
 static double smallest_type(const struct gtm_intent *intent, size_t pool)
 {
     double size = -1;
-    for (size_t f = 0; f < intent->fleets_count; f++)
-        for (size_t t = 0; intent->fleets[f].pool == pool && t < intent->fleets[f].types_count; t++)
-            if (size < 0 || intent->fleets[f].types[t].units < size)
-                size = intent->fleets[f].types[t].units;
+    for (size_t f = 0; f < intent->fleets_count; f++) {
+        const struct gtm_fleet *fleet = &intent->fleets[f];
+        double smallest = fleet->pool == pool ? gtm_fleet_smallest_units(fleet) : -1;
+        if (smallest > 0 && (size < 0 || smallest < size))
+            size = smallest;
+    }
     return size;
 }
 

@@ -71,16 +71,16 @@ static inline bool gtm_figure_needs_region(const struct gtm_load_source *source,
     return !source->has_region && !(key == GTM_FIGURE_CAPACITY && source->per_replica);
 }
 
-/* Must the loss of any one region fit? */
-static inline bool gtm_intent_survives(const struct gtm_intent *intent)
-{
-    return intent->has_capacity && intent->capacity.survive == GTM_SURVIVE_ANY_REGION;
-}
-
 /* Does anything ask what its regions can carry? */
 static inline bool gtm_intent_surveyed(const struct gtm_intent *intent)
 {
     return intent->has_capacity || intent->fleets_count > 0;
+}
+
+/* Must the loss of any one region fit? */
+static inline bool gtm_intent_survives(const struct gtm_intent *intent)
+{
+    return gtm_intent_surveyed(intent) && intent->capacity.survive == GTM_SURVIVE_ANY_REGION;
 }
 
 /* The policy's place in capacity.shed, or -1. */

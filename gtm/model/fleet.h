@@ -20,7 +20,7 @@ extern const char *const gtm_provider_words[GTM_PROVIDER_KINDS];
 
 struct gtm_fleet_type {
     char *name;
-    double units;            /* what one instance serves */
+    double units;            /* what one instance serves; 0 = learned, for all of a fleet's types */
     double vcpu, memory_gib; /* 0 = unknown */
 };
 
@@ -61,5 +61,21 @@ struct gtm_fleet {
     enum gtm_provider_kind provider;
     struct gtm_srcpos pos;
 };
+
+/* Returns what the fleet's smallest type serves by the configuration; -1 if sizes are learned. */
+static inline double gtm_fleet_smallest_units(const struct gtm_fleet *fleet)
+{
+    double smallest = -1;
+    for (size_t t = 0; t < fleet->types_count; t++)
+        if (fleet->types[t].units > 0 && (smallest < 0 || fleet->types[t].units < smallest))
+            smallest = fleet->types[t].units;
+    return smallest;
+}
+
+/* Returns whether the fleet has types, and leaves it to gtm to learn what they serve. */
+static inline bool gtm_fleet_learns_types(const struct gtm_fleet *fleet)
+{
+    return fleet->types_count > 0 && fleet->types[0].units == 0;
+}
 
 #endif

@@ -90,10 +90,15 @@ static void learn_site(const struct policy_site *site, struct policy_figures *f,
                        struct policy_site_state *m, uint64_t now_ms)
 {
     policy__merge_input(site, m, now_ms);
-    if (policy__has_replicas(m) != f->fleet)
+    /* What was learned of a vCPU still holds when the mix of instance types changes. */
+    bool per_vcpu = policy__has_replicas(m) && m->supply.vcpu > 0;
+    double vcpu = per_vcpu ? m->supply.vcpu : 1;
+    if (policy__has_replicas(m) != f->fleet || per_vcpu != m->learns_per_vcpu)
         m->learning = (struct policy_learning){.span = 0};
-    f->learned = policy_learn_capacity(&m->learning, m->input.requests_per_unit,
-                                       m->input.total.utilisation, now_ms, &f->seen_up_to);
+    m->learns_per_vcpu = per_vcpu;
+    double learned = policy_learn_capacity(&m->learning, m->input.requests_per_unit / vcpu,
+                                           m->input.total.utilisation, now_ms, &f->seen_up_to);
+    f->learned = learned > 0 ? learned * vcpu : learned;
 }
 
 /* --- demand --- */

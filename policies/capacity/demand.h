@@ -57,6 +57,7 @@ double policy_overstated(double capacity, double load, double utilisation);
 struct policy_supply {
     bool acts;                     /* gtm writes its minimums: it is not in dry-run mode */
     double per_replica;            /* the configured capacity of one; without it, it is learned */
+    double vcpu;                   /* the mean of those that run, if the size is learned per vCPU */
     double replicas[POLICY_TIERS]; /* those that serve; those plus the warm ones; the maximum */
 };
 
@@ -95,6 +96,7 @@ struct policy_site_state {
     bool has_supply;
     struct policy_supply supply;
     struct policy_learning learning;
+    bool learns_per_vcpu;
     bool seen, served, idle;
     uint16_t overflow, away[GTM_SHED_TIERS_MAX]; /* as of the last move */
     uint64_t measured_ms;

@@ -128,7 +128,8 @@ static double relative_size(const struct policy_site *site, const struct policy_
     if (!site->serves || !f->fleet || f->learned <= 0 || f->units <= 0 || f->load < 0 ||
         m->source.per_replica)
         return 0;
-    return m->supply.per_replica > 0 ? f->learned / m->supply.per_replica : f->learned;
+    double type = m->learns_per_vcpu ? m->supply.vcpu : m->supply.per_replica;
+    return type > 0 ? f->learned / type : f->learned;
 }
 
 /* Where one replica answers for all, a region with ten times the replicas seems to have replicas of
@@ -160,8 +161,9 @@ static void check_pool(struct policy_site *sites, const struct policy_figures *f
     }
     for (size_t i = 0; i < count; i++) {
         double size = relative_size(&sites[i], &f[i], &m[i]);
-        bool comparable =
-            size > 0 && (m[i].supply.per_replica > 0) == (m[largest].supply.per_replica > 0);
+        bool comparable = size > 0 &&
+                          (m[i].supply.per_replica > 0) == (m[largest].supply.per_replica > 0) &&
+                          m[i].learns_per_vcpu == m[largest].learns_per_vcpu;
         if ((seen_total || sites[i].passive) && sites[i].suspicion == POLICY_SUSPECT_ONE_REPLICA)
             sites[i].suspicion = POLICY_PLAUSIBLE;
         /* An idle standby seems small, too: what it uses is not for requests. */

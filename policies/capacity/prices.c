@@ -128,18 +128,32 @@ static double row_figure(const struct policy_catalog_row *row, enum policy_catal
     return row ? row->figure[f] : -1;
 }
 
-static const struct gtm_fleet_type *smallest_type(const struct gtm_fleet *fleet)
+double policy_type_size(const struct policy_prices *prices, size_t region,
+                        const struct gtm_fleet_type *type)
+{
+    if (type->units > 0 || type->vcpu > 0)
+        return type->units > 0 ? type->units : type->vcpu;
+    double vcpu = row_figure(find_row(prices, region, type->name), POLICY_CATALOG_VCPU);
+    return vcpu > 0 ? vcpu : prices->fleet->types_count == 1 ? 1 : -1;
+}
+
+static const struct gtm_fleet_type *smallest_type(const struct policy_prices *prices, size_t region)
 {
     const struct gtm_fleet_type *smallest = NULL;
-    for (size_t t = 0; t < fleet->types_count; t++)
-        if (!smallest || fleet->types[t].units < smallest->units)
-            smallest = &fleet->types[t];
+    double least = HUGE_VAL;
+    for (size_t t = 0; t < prices->fleet->types_count; t++) {
+        double size = policy_type_size(prices, region, &prices->fleet->types[t]);
+        if (size > 0 && size < least) {
+            smallest = &prices->fleet->types[t];
+            least = size;
+        }
+    }
     return smallest;
 }
 
 double policy_price_replica(const struct policy_prices *prices, size_t region)
 {
-    const struct gtm_fleet_type *type = smallest_type(prices->fleet);
+    const struct gtm_fleet_type *type = smallest_type(prices, region);
     double price = configured_price(prices, region, "replica");
     return price < 0 && type
                ? row_figure(find_row(prices, region, type->name), POLICY_CATALOG_ON_DEMAND)
@@ -148,8 +162,8 @@ double policy_price_replica(const struct policy_prices *prices, size_t region)
 
 double policy_price_unit(const struct policy_prices *prices, size_t region, double per_replica)
 {
-    const struct gtm_fleet_type *type = smallest_type(prices->fleet);
-    double price = policy_price_replica(prices, region), units = type ? type->units : per_replica;
+    double stated = gtm_fleet_smallest_units(prices->fleet);
+    double price = policy_price_replica(prices, region), units = stated > 0 ? stated : per_replica;
     return price >= 0 && units > 0 ? price / units : -1;
 }
 
@@ -271,7 +285,8 @@ static int check_owned(const struct policy_prices *prices, size_t region, struct
                : gtm_error_set(err, GTM_EINVAL, "more than %d are owned", POLICY_MIX_COUNT_MAX);
 }
 
-static int make_offers(const struct policy_prices *prices, size_t region,
+/* `scale` turns policy_type_size into the units of the mix. */
+static int make_offers(const struct policy_prices *prices, size_t region, double scale,
                        const struct policy_mix *mix, struct policy_mix_site *site,
                        struct gtm_error *err)
 {
@@ -282,14 +297,19 @@ static int make_offers(const struct policy_prices *prices, size_t region,
     for (size_t t = 0; all && t < fleet->types_count && count < 1000 && rc == GTM_OK; t++) {
         const struct gtm_fleet_type *type = &fleet->types[t];
         struct policy_offer *o = &all[count];
-        make_offer(prices, find_row(prices, region, type->name), type->units * mix->scale,
-                   type->vcpu, o);
+        double size = policy_type_size(prices, region, type);
+        make_offer(prices, find_row(prices, region, type->name), size * scale, type->vcpu, o);
         snprintf(o->type, sizeof(o->type), "%s", type->name);
         o->owned = owned_count(prices, region, type->name);
         if (o->units == 0 || (!o->price[POLICY_STEADY] && !o->price[POLICY_SPOT] && !o->owned))
             continue;
         count++;
-        if (o->vcpu == 0 && (site->quota[POLICY_STEADY] >= 0 || site->quota[POLICY_SPOT] >= 0))
+        if (size < 0)
+            rc = gtm_error_set(err, GTM_EINVAL,
+                               "the catalogue lacks the vCPUs of %s, by which gtm compares the "
+                               "types: give that type `vcpu`",
+                               type->name);
+        else if (o->vcpu == 0 && (site->quota[POLICY_STEADY] >= 0 || site->quota[POLICY_SPOT] >= 0))
             rc = gtm_error_set(err, GTM_EINVAL, "a quota needs the `vcpu` of %s", type->name);
     }
     if (rc == GTM_OK && count == 0)
@@ -307,7 +327,7 @@ static void make_rules(const struct policy_prices *prices, double budget_used,
                        struct policy_mix *mix)
 {
     const struct gtm_capacity_conf *conf = &prices->intent->capacity;
-    double steady = gtm_json_num(prices->rules, "on_demand_min", -1), largest = 0;
+    double steady = gtm_json_num(prices->rules, "on_demand_min", -1);
     double spot = gtm_json_num(prices->rules, "spot_max", steady < 0 ? 0 : 1);
     int64_t sites = (int64_t)prices->regions_count, few = sites < 5 ? sites : 5;
     mix->buffer = round_up(conf->buffer * POLICY_MIX_WHOLE);
@@ -324,9 +344,32 @@ static void make_rules(const struct policy_prices *prices, double budget_used,
                       ? to_millionths((conf->budget_per_month - budget_used) / POLICY_MONTH_HOURS)
                       : POLICY_MIX_ANY;
     mix->cpu_ms = CPU_MS_MIN + CPU_MS_FEW * few + CPU_MS_MANY * (sites - few);
-    for (size_t t = 0; t < prices->fleet->types_count; t++)
-        largest = fmax(largest, prices->fleet->types[t].units);
-    mix->scale = pow(10, floor(log10(POLICY_MIX_UNITS_MAX / largest) - 1e-9));
+}
+
+/* Finds what one of policy_type_size serves in each region, and the scale of the mix. A learned
+ * figure keeps two digits, so that its noise does not make a new problem for the solver. */
+static int find_sizes(const struct policy_prices *prices, const double *per_vcpu,
+                      double *ret_serves, struct policy_mix *mix, struct gtm_error *err)
+{
+    const struct gtm_fleet *fleet = prices->fleet;
+    double largest = 0;
+    for (size_t r = 0; r < mix->count; r++) {
+        double serves = !gtm_fleet_learns_types(fleet) ? 1 : per_vcpu ? per_vcpu[r] : -1;
+        if (!(serves > 0))
+            return gtm_error_set(
+                err, GTM_EINVAL,
+                "the size of the types in %s is not known: gtmd learns it from the "
+                "requests, the utilisation and the types that the provider "
+                "reports as running; otherwise give each type `units`",
+                prices->intent->regions[prices->regions[r]].name);
+        double digit = pow(10, floor(log10(serves) + 1e-3) - 1);
+        ret_serves[r] = gtm_fleet_learns_types(fleet) ? floor(serves / digit + 0.1) * digit : 1;
+        for (size_t t = 0; t < fleet->types_count; t++)
+            largest = fmax(largest, ret_serves[r] * policy_type_size(prices, prices->regions[r],
+                                                                     &fleet->types[t]));
+    }
+    mix->scale = largest > 0 ? pow(10, floor(log10(POLICY_MIX_UNITS_MAX / largest) - 1e-9)) : 1;
+    return GTM_OK;
 }
 
 /* A lost region's users spread over the headroom of the others, so each unit of headroom takes its
@@ -344,9 +387,11 @@ static double headroom_use(const struct policy_mix *mix, const double *demand)
                : 0;
 }
 
-int policy_mix_make(const struct policy_prices *prices, const double *demand, double budget_used,
-                    struct policy_mix *ret, struct gtm_error *err)
+int policy_mix_make(const struct policy_prices *prices, const double *demand,
+                    const double *per_vcpu, double budget_used, struct policy_mix *ret,
+                    struct gtm_error *err)
 {
+    double serves[POLICY_MIX_SITES_MAX] = {0};
     memset(ret, 0, sizeof(*ret));
     if (prices->regions_count == 0 || prices->regions_count > POLICY_MIX_SITES_MAX ||
         !policy_prices_have_mix(prices))
@@ -355,12 +400,14 @@ int policy_mix_make(const struct policy_prices *prices, const double *demand, do
                              POLICY_MIX_SITES_MAX);
     ret->count = prices->regions_count;
     make_rules(prices, budget_used, ret);
+    int rc = find_sizes(prices, per_vcpu, serves, ret, err);
+    if (rc != GTM_OK)
+        return rc;
     double busy = headroom_use(ret, demand);
     for (size_t r = 0; r < ret->count; r++) {
         struct policy_mix_site *site = &ret->sites[r];
         size_t region = prices->regions[r];
         const struct gtm_json *quota = region_member(prices, prices->rules, "quotas", region);
-        int rc = GTM_OK;
         snprintf(site->region, sizeof(site->region), "%s", prices->intent->regions[region].name);
         site->most = POLICY_MIX_ANY;
         for (int b = 0; b < POLICY_BUYS; b++) {
@@ -375,7 +422,7 @@ int policy_mix_make(const struct policy_prices *prices, const double *demand, do
             rc = gtm_error_set(err, GTM_EINVAL, "its demand is %s",
                                demand[r] >= 0 ? "more than instances can carry" : "unknown");
         if (rc == GTM_OK)
-            rc = make_offers(prices, region, ret, site, err);
+            rc = make_offers(prices, region, serves[r] * ret->scale, ret, site, err);
         if (rc != GTM_OK) {
             gtm_error_wrap(err, "%s", site->region);
             return rc;
@@ -394,8 +441,11 @@ int policy_prices_check(const struct policy_prices *prices, struct gtm_error *er
                                    "a catalogue prices `types`, and it has none; for replicas give "
                                    "prices.replica")
                    : GTM_OK;
+    double per_vcpu[POLICY_MIX_SITES_MAX];
+    for (size_t r = 0; r < POLICY_MIX_SITES_MAX; r++)
+        per_vcpu[r] = 1;
     struct policy_mix *mix = gtm_malloc(sizeof(*mix));
-    int rc = mix ? policy_mix_make(prices, none, 0, mix, err)
+    int rc = mix ? policy_mix_make(prices, none, per_vcpu, 0, mix, err)
                  : gtm_error_set(err, GTM_ENOMEM, "no memory");
     gtm_free(mix);
     return rc;

@@ -36,11 +36,15 @@ void policy_prices_free(struct policy_prices *prices); /* NULL is fine */
 int policy_prices_read_catalog(struct policy_prices *prices, const char *text, size_t len,
                                struct gtm_error *err) GTM_MUST_CHECK;
 
+/* Returns the size of a type beside the fleet's others: its `units`, or else its vCPUs. It is
+ * negative if neither the configuration nor the catalogue has these, but 1 for an only type. */
+double policy_type_size(const struct policy_prices *prices, size_t region,
+                        const struct gtm_fleet_type *type);
 /* Returns the price of one replica: as configured, or else that of the fleet's smallest type on
  * demand. */
 double policy_price_replica(const struct policy_prices *prices, size_t region);
 /* Returns the price of one unit of capacity, such as a request a second. per_replica is the learned
- * capacity of a replica, and is used only for a fleet without types. */
+ * capacity of a replica, and is used only if the types state no `units`. */
 double policy_price_unit(const struct policy_prices *prices, size_t region, double per_replica);
 /* Returns the price of the transfer for one request a second that `region` serves for another. */
 double policy_price_transfer(const struct policy_prices *prices, size_t region);
@@ -58,10 +62,12 @@ int policy_prices_check(const struct policy_prices *prices, struct gtm_error *er
 bool policy_prices_have_mix(const struct policy_prices *prices);
 /* Builds the problem, without warm capacity, maximums, exhausted pools or `from`. If a site has
  * more types than it can offer, the reserved and the cheapest ones are kept. `demand` is parallel
- * to prices->regions. budget_used is what other fleets cost a month. Fails with GTM_EINVAL and what
- * is missing, or with GTM_ENOMEM. */
-int policy_mix_make(const struct policy_prices *prices, const double *demand, double budget_used,
-                    struct policy_mix *ret, struct gtm_error *err) GTM_MUST_CHECK;
+ * to prices->regions. So is per_vcpu, the learned capacity of a vCPU, which only types without
+ * `units` need; it may be NULL. budget_used is what other fleets cost a month. Fails with
+ * GTM_EINVAL and what is missing, or with GTM_ENOMEM. */
+int policy_mix_make(const struct policy_prices *prices, const double *demand,
+                    const double *per_vcpu, double budget_used, struct policy_mix *ret,
+                    struct gtm_error *err) GTM_MUST_CHECK;
 
 /* Adds `cheapest`, `impossible`, `ways_out` and `proposals` to the object `out`. `answer` and
  * by_solver come from policy_mix_verify_answer. It changes `mix` and restores it. */

@@ -3,6 +3,8 @@
  * Finds which pools share users, and their sites. cohorts.c finds the users. See services.h.
  */
 #include "gtm/base/mem.h"
+#include "gtm/model/fleet.h"
+#include "gtm/model/intent_later.h"
 #include "policies/capacity/services_int.h"
 #include "policies/policy_int.h"
 
@@ -93,12 +95,26 @@ static int find_services(struct policy_services *all)
 
 /* --- sites --- */
 
+/* The margin that follows from `buffer` is for what gtm sizes. Other pools have one only if the
+ * file asks for it. */
+static double pool_margin(const struct gtm_intent *intent, size_t pool)
+{
+    if (intent->capacity.margin == 0 ||
+        gtm_json_get(gtm_intent_section(intent, "capacity"), "margin"))
+        return intent->capacity.margin;
+    for (size_t f = 0; f < intent->fleets_count; f++)
+        if (intent->fleets[f].pool == pool)
+            return intent->capacity.margin;
+    return 0;
+}
+
 /* Returns how many the pool has; to may be NULL. */
 static size_t make_pool_sites(const struct gtm_intent *intent, size_t p, struct policy_site *to)
 {
     const struct gtm_pool *pool = &intent->pools[p];
     double mark =
         pool->spill_high < 0 ? POLICY_OVERFLOW_AT : (pool->spill_low + pool->spill_high) / 2;
+    double margin = to ? pool_margin(intent, p) : 0;
     struct policy_regionset here;
     size_t count = 0;
     policy__pool_regions(pool, &here);
@@ -109,8 +125,8 @@ static size_t make_pool_sites(const struct gtm_intent *intent, size_t p, struct 
                     .pool = (uint32_t)p,
                     .region = (uint16_t)(w * 64 + (size_t)__builtin_ctzll(left)),
                     .demand = -1,
-                    .overflow_at = fmin(mark, 1 - intent->capacity.margin),
-                    .margin = intent->capacity.margin};
+                    .overflow_at = fmin(mark, 1 - margin),
+                    .margin = margin};
     return count;
 }
 

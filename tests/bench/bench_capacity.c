@@ -147,7 +147,7 @@ static struct policy_survey *survey_of(int regions)
 {
     struct gtm_buf yaml = {0};
     struct gtm_diags diags = {0};
-    gtm_buf_adds(&yaml, "capacity: {survive: any_region}\nregions:\n");
+    gtm_buf_adds(&yaml, "fleets: [{name: www, pool: www}]\nregions:\n");
     for (int r = 0; r < regions; r++)
         gtm_buf_addf(&yaml, "  - {name: r%d, location: [%.2f, %.2f]}\n", r,
                      r < REGIONS ? places[r].lat : fmod(r * 41.3, 100) - 40,

@@ -131,7 +131,7 @@ static bool make_problem(size_t regions)
         struct policy_prices *prices = intent ? policy_prices_new(intent, 0) : NULL;
         check(prices != NULL, &err);
         prices->catalog = catalog;
-        check(policy_mix_make(prices, demand, 0, &mix, &err) == GTM_OK, &err);
+        check(policy_mix_make(prices, demand, NULL, 0, &mix, &err) == GTM_OK, &err);
         prices->catalog.rows = NULL;
         policy_prices_free(prices);
         gtm_intent_unref(intent);

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Three regions whose replicas have a size and a price: what does it cost to survive the loss of one?
-# When: before you choose `survive` and `hot_share`.
+# When: before you choose `buffer`, `survive` and `hot_share`.
 # Watch: gtmctl capacity promise --file promise.yaml --load load.csv
 # Check it with: gtmctl validate -f promise.yaml
 regions:
@@ -24,7 +24,6 @@ zones:
     file: example.com.zone
     names:
       - {name: www, types: [A], policy: nearest-www}
-capacity: {survive: any_region}
 fleets:
   - name: www
     pool: www

@@ -24,7 +24,6 @@ zones:
     file: ../standalone/example.com.zone
     names:
       - {name: www, types: [A], policy: nearest-www}
-capacity: {survive: any_region}
 fleets:
   - name: www
     pool: www

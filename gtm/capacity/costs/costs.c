@@ -207,6 +207,8 @@ struct gtm_price gtm_costs_price(struct gtm_costs *costs, size_t fleet, size_t r
     double running = read && price.mixable ? costs__running_price(f, (size_t)at, &reading) : -1;
     price.replica = running >= 0 ? running : price.replica;
     price.unit = policy_price_unit(f->prices, (size_t)at, read ? reading.per_replica : -1);
+    if (running >= 0 && reading.vcpu > 0 && reading.per_replica > 0) /* both of what runs */
+        price.unit = running / reading.per_replica;
     return price;
 }
 
@@ -214,6 +216,15 @@ static double get_price(void *ctx, size_t fleet, size_t region)
 {
     int at;
     return price_of(ctx, costs__fleet(ctx, fleet), region, &at).replica;
+}
+
+static double get_vcpu(void *ctx, size_t fleet, size_t region, const struct gtm_fleet_type *type)
+{
+    const struct gtm_costs *costs = ctx;
+    const struct gtm_intent *intent = costs->host->now->intent;
+    const struct costs_fleet *f = find_fleet(&costs->table, intent->fleets[fleet].name);
+    int at = f ? gtm_intent_region(costs->table.intent, intent->regions[region].name) : -1;
+    return at >= 0 ? policy_type_size(f->prices, (size_t)at, type) : type->vcpu;
 }
 
 static int get_mix(void *ctx, size_t fleet, size_t region,
@@ -290,7 +301,8 @@ struct gtm_costs *gtm_costs_new(const struct gtm_host *host, const struct gtm_co
     costs->host = host;
     costs->opts = *opts;
     costs->docs = (struct gtm_docs){.store = host->store, .module = "costs"};
-    gtm_fleets_set_costs(opts->fleets, &(struct gtm_fleets_costs){get_price, get_mix, costs});
+    gtm_fleets_set_costs(opts->fleets,
+                         &(struct gtm_fleets_costs){get_price, get_mix, get_vcpu, costs});
     start_load(costs);
     return costs;
 }

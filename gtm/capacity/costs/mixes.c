@@ -128,8 +128,9 @@ static void apply_reading(struct costs_run *run, size_t r, const struct gtm_flee
     double warm = (double)reading->warm * reading->per_replica * run->mix.scale;
     if (reading->warm > 0 && warm > 0)
         site->warm = (int64_t)fmin(warm, (double)POLICY_MIX_DEMAND_MAX);
-    policy_mix_derate(site,
-                      reading->measured_size / configured_size(run->f->prices->fleet, reading));
+    if (!gtm_fleet_learns_types(run->f->prices->fleet))
+        policy_mix_derate(site,
+                          reading->measured_size / configured_size(run->f->prices->fleet, reading));
     site->most = reading->maximum >= 0 ? reading->maximum : POLICY_MIX_ANY;
     run->acting |= reading->mode != GTM_FLEET_DRY_RUN;
     run->moment.unsettled |= reading->orders_fail || reading->mode == GTM_FLEET_PAUSED;
@@ -161,7 +162,7 @@ static bool make_problem(struct costs_run *run)
     struct gtm_fleets *fleets = run->costs->opts.fleets;
     struct gtm_fleet_reading reading;
     struct gtm_error err = {0};
-    double demand[POLICY_MIX_SITES_MAX] = {0};
+    double demand[POLICY_MIX_SITES_MAX] = {0}, per_vcpu[POLICY_MIX_SITES_MAX] = {0};
     for (size_t r = 0; r < f->prices->regions_count && r < POLICY_MIX_SITES_MAX; r++) {
         size_t region = f->prices->regions[r];
         if (!gtm_fleets_read(fleets, run->fleet, region, &reading) || !reading.serves ||
@@ -172,9 +173,10 @@ static bool make_problem(struct costs_run *run)
             return false;
         }
         demand[r] = reading.demand;
+        per_vcpu[r] = reading.per_vcpu;
     }
-    if (policy_mix_make(f->prices, demand, budget_of_others(run->costs, run->fleet), &run->mix,
-                        &err) != GTM_OK) {
+    if (policy_mix_make(f->prices, demand, per_vcpu, budget_of_others(run->costs, run->fleet),
+                        &run->mix, &err) != GTM_OK) {
         snprintf(f->wait_reason, sizeof(f->wait_reason), "%.399s", err.text);
         return false;
     }

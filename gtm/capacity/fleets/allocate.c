@@ -49,14 +49,14 @@ static void list_reasons(const struct gtm_site_plan *sp, struct outcome *o)
                    sp->site->fleet->fleets->intent->capacity.buffer * 100);
     }
     if (now->survive >= 0)
-        add_reason(
-            o, "floor", "survive",
-            now->needed > gtm_max(now->total, gtm_max(gtm_max(now->spare, now->buffer), sp->min))
-                ? now->needed
-                : now->survive,
-            "its share when %s is lost%s",
-            now->for_loss < 0 ? "another region" : region_name(sp, now->for_loss),
-            sp->site->fleet->fleets->intent->capacity.margin > 0 ? ", with capacity.margin" : "");
+        add_reason(o, "floor", "survive",
+                   now->needed >
+                           gtm_max(now->total, gtm_max(gtm_max(now->spare, now->buffer), sp->min))
+                       ? now->needed
+                       : now->survive,
+                   "its share when %s is lost, at up to %.0f %% utilisation",
+                   now->for_loss < 0 ? "another region" : region_name(sp, now->for_loss),
+                   100 * (1 - sp->site->fleet->fleets->intent->capacity.margin));
     EACH_ITEM(r, sp->reasons)
         gtm_json_append(o->reasons, gtm_json_copy(r));
     if (sp->peak.total > now->total || sp->peak.hot > now->hot)

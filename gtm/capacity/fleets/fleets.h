@@ -69,8 +69,11 @@ struct gtm_fleet_reading {
     bool learned;                          /* per_replica comes from load reports */
     double configured, seen_up_to;         /* if so, as in struct policy_figures */
     double measured_size;                  /* on the leader: the learned size, if it is used */
-    char autoscaler[GTM_ACT_NAME_BYTES];   /* who controls the count; "" = nobody */
-    bool orders_fail;                      /* refused, hindered or late: burst counts as 0 */
+    /* Only if the sizes of types are learned: the vCPUs of a replica as in per_replica; and on the
+     * leader, what one vCPU serves. */
+    double vcpu, per_vcpu;
+    char autoscaler[GTM_ACT_NAME_BYTES]; /* who controls the count; "" = nobody */
+    bool orders_fail;                    /* refused, hindered or late: burst counts as 0 */
     /* As the leader decided, or would in dry-run mode. `needed` ignores the maximum. */
     int64_t minimum, warm_min, needed;
     struct gtm_start_times starts[POLICY_TIERS];  /* POLICY_WARM and POLICY_BURST */
@@ -121,7 +124,7 @@ typedef void gtm_require_fn(void *ctx, size_t fleet, size_t region,
 /* Sets the one such callback. NULL removes it. */
 void gtm_fleets_set_require(struct gtm_fleets *fleets, gtm_require_fn *require, void *ctx);
 
-/* Callbacks for prices, which are called like a gtm_require_fn. Either may be NULL. */
+/* Callbacks for prices, which are called like a gtm_require_fn. Each may be NULL. */
 struct gtm_fleets_costs {
     /* Returns the price of one replica for an hour; negative if it is unknown. */
     double (*price)(void *ctx, size_t fleet, size_t region);
@@ -129,6 +132,8 @@ struct gtm_fleets_costs {
      * -1 the allocation keeps the mix that it has. The mix's sum is a minimum, and its mean is the
      * size of a replica. A greater minimum is ordered in the same proportions. */
     int (*mix)(void *ctx, size_t fleet, size_t region, struct gtm_act_pool ret[GTM_ACT_POOLS_MAX]);
+    /* Returns the vCPUs of one of the fleet's types, or 0 or less for unknown. Every node asks. */
+    double (*vcpu)(void *ctx, size_t fleet, size_t region, const struct gtm_fleet_type *type);
     void *ctx;
 };
 /* Copies the callbacks. NULL removes them. */

@@ -44,10 +44,11 @@ struct fleets__leader_state {
     bool initialised;
     struct policy_descent descent;
     struct policy_replica_size size;
-    double measured_size;   /* as in struct gtm_fleet_reading */
-    int64_t started;        /* the Unix time of the `start` since which `size` is watched */
-    double usual_demand;    /* the demand before an event; negative: none is active */
-    double base_latency_ms; /* a slow mean; 0: none yet */
+    bool size_per_vcpu;             /* `size` counts vCPUs, not replicas */
+    double measured_size, per_vcpu; /* as in struct gtm_fleet_reading */
+    int64_t started;                /* the Unix time of the `start` since which `size` is watched */
+    double usual_demand;            /* the demand before an event; negative: none is active */
+    double base_latency_ms;         /* a slow mean; 0: none yet */
     uint64_t latency_at_ms;
     uint64_t lingers_ms; /* since when a woken standby fails to return to zero; or 0 */
 };

@@ -201,8 +201,6 @@ static struct part *new_part(struct fleets__job *job, const struct fleets__fleet
 {
     struct part *part = &job->parts[job->parts_count++];
     part->conf = job->intent->capacity;
-    if (!gtm_intent_survives(job->intent))
-        part->conf.survive = GTM_SURVIVE_NONE;
     part->service = service ? policy_service_copy(service) : bare_service(fleet);
     for (size_t i = 0; service && i < service->sites_count; i++)
         job->impaired[service->sites[i].region] |=

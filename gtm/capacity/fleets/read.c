@@ -207,15 +207,28 @@ int64_t fleets__minimum_now(const struct fleets__site *site, const struct policy
     return minimum;
 }
 
-/* Of the pools that are of the fleet's types; -1: none is. */
-static double mean_size(const struct gtm_fleet *conf, const struct gtm_json *pools)
+/* Returns the type's `units`, or its vCPUs if the fleet's sizes are learned; 0 or less: unknown. */
+static double type_size(const struct fleets__site *site, const struct gtm_fleet_type *type)
 {
+    const struct gtm_fleets_costs *costs = &site->fleet->fleets->costs;
+    return type->units > 0 ? type->units
+           : costs->vcpu   ? costs->vcpu(costs->ctx, site->fleet->index, site->region, type)
+                           : type->vcpu;
+}
+
+/* Of the pools that are of the fleet's types; -1: none is. */
+static double mean_size(const struct fleets__site *site, const struct gtm_json *pools)
+{
+    const struct gtm_fleet *conf = site->fleet->conf;
     double units = 0, count = 0;
     for (size_t t = 0; t < conf->types_count; t++) {
         EACH_ITEM(p, pools) {
             double some = (double)fleets__count(p, "count");
-            if (some > 0 && gtm_json_is(p, "type", conf->types[t].name)) {
-                units += some * conf->types[t].units;
+            double size = some > 0 && gtm_json_is(p, "type", conf->types[t].name)
+                              ? type_size(site, &conf->types[t])
+                              : 0;
+            if (size > 0) {
+                units += some * size;
                 count += some;
             }
         }
@@ -223,23 +236,45 @@ static double mean_size(const struct gtm_fleet *conf, const struct gtm_json *poo
     return count > 0 ? units / count : -1;
 }
 
-/* Returns the size of a replica: the mean of the mix, else the smallest type; -1 without types.
- * While smaller instances run than the mix has, their mean counts, since a provider may lower the
- * count and replace nothing. */
-static double configured_size(const struct fleets__site *site)
+static double running_size(const struct fleets__site *site)
+{
+    return mean_size(site, gtm_json_get(fleets__seen(site), "pools"));
+}
+
+/* Returns the size of a replica, as type_size counts: the mean of the mix, else the smallest type;
+ * -1 without types. While smaller instances run than the mix has, their mean counts, since a
+ * provider may lower the count and replace nothing. */
+static double planned_size(const struct fleets__site *site)
 {
     const struct gtm_fleet *conf = site->fleet->conf;
-    double smallest = -1, mixed = mean_size(conf, gtm_json_get(site->alloc, "mix"));
-    double runs = mixed > 0 ? mean_size(conf, gtm_json_get(fleets__seen(site), "pools")) : -1;
+    double smallest = -1, mixed = mean_size(site, gtm_json_get(site->alloc, "mix"));
+    double runs = mixed > 0 || gtm_fleet_learns_types(conf) ? running_size(site) : -1;
     /* An order's proportions are rounded, so a provider that has followed it does not lag. */
-    double taken = mean_size(conf, gtm_json_get(gtm_json_get(site->report.json, "taken"), "mix"));
-    bool lags = runs > 0 && runs < mixed && (taken < 0 || runs < taken);
-    for (size_t t = 0; t < conf->types_count; t++)
-        if (smallest < 0 || conf->types[t].units < smallest)
-            smallest = conf->types[t].units;
+    double taken = mean_size(site, gtm_json_get(gtm_json_get(site->report.json, "taken"), "mix"));
+    bool lags = runs > 0 && (mixed < 0 || (runs < mixed && (taken < 0 || runs < taken)));
+    for (size_t t = 0; t < conf->types_count; t++) {
+        double size = type_size(site, &conf->types[t]);
+        if (size > 0 && (smallest < 0 || size < smallest))
+            smallest = size;
+    }
     if (!conf->has_mix) /* then the mix is not ordered */
         return runs > 0 ? runs : smallest;
     return lags ? runs : mixed > 0 ? mixed : smallest;
+}
+
+/* Returns what a replica serves by the configuration, or -1 if that is learned. */
+static double configured_size(const struct fleets__site *site)
+{
+    return gtm_fleet_learns_types(site->fleet->conf) ? -1 : planned_size(site);
+}
+
+/* Returns the mean vCPUs of the replicas that run, or -1 unless the sizes of types are learned. */
+static double running_vcpu(const struct fleets__site *site)
+{
+    if (!gtm_fleet_learns_types(site->fleet->conf))
+        return -1;
+    double runs = running_size(site);
+    return runs > 0 ? runs : planned_size(site);
 }
 
 static int compare_ms(const void *a, const void *b)
@@ -295,10 +330,13 @@ static void read_figures(const struct fleets__site *site, const struct policy_su
     ret->configured = figures->configured;
     ret->seen_up_to = figures->seen_up_to;
     ret->measured_size = site->leader.measured_size;
+    /* Without the types that run, a measurement cannot be applied to another type. */
+    if (site->fleet->conf->types_count == 1 || running_size(site) > 0)
+        ret->per_vcpu = site->leader.per_vcpu;
     ret->learned = figures->fleet && figures->capacity_from != POLICY_CAPACITY_CONFIGURED;
     /* Not an endpoint's capacity shared out: it would shrink with each replica that is added. */
     if (ret->learned)
-        ret->per_replica = figures->per_unit;
+        ret->per_replica = figures->per_unit * (ret->vcpu > 0 ? ret->vcpu / running_vcpu(site) : 1);
     else if (figures->capacity_from == POLICY_CAPACITY_ALIKE) /* demand is in endpoints */
         ret->per_replica = -1;
 }
@@ -337,20 +375,23 @@ void fleets__read(const struct fleets__site *site, const struct policy_survey *s
                   struct gtm_fleet_reading *ret)
 {
     const struct gtm_json *seen = fleets__seen(site);
-    *ret = (struct gtm_fleet_reading){.mode = fleets__mode(site->fleet),
-                                      .serves = true,
-                                      .demand = -1,
-                                      .load = -1,
-                                      .demand_kind = POLICY_DEMAND_NONE,
-                                      .per_replica = configured_size(site),
-                                      .ready = fleets__count(seen, "ready"),
-                                      .wanted = fleets__count(seen, "wanted"),
-                                      .warm = warm_in_time(site, seen),
-                                      .provider_min = fleets__count(seen, "floor"),
-                                      .maximum = fleets__count(seen, "ceiling"),
-                                      .orders_fail = fleets__orders_fail(site),
-                                      .warm_min = fleets__count(site->alloc, "warm"),
-                                      .needed = fleets__count(site->alloc, "needed")};
+    *ret = (struct gtm_fleet_reading){
+        .mode = fleets__mode(site->fleet),
+        .serves = true,
+        .demand = -1,
+        .load = -1,
+        .demand_kind = POLICY_DEMAND_NONE,
+        .per_replica = configured_size(site),
+        .vcpu = gtm_fleet_learns_types(site->fleet->conf) ? planned_size(site) : -1,
+        .per_vcpu = -1,
+        .ready = fleets__count(seen, "ready"),
+        .wanted = fleets__count(seen, "wanted"),
+        .warm = warm_in_time(site, seen),
+        .provider_min = fleets__count(seen, "floor"),
+        .maximum = fleets__count(seen, "ceiling"),
+        .orders_fail = fleets__orders_fail(site),
+        .warm_min = fleets__count(site->alloc, "warm"),
+        .needed = fleets__count(site->alloc, "needed")};
     ret->minimum = fleets__minimum_now(site, survey, &ret->loss);
     read_figures(site, survey, ret);
     fleets__drop_implausible(site, ret);
@@ -393,6 +434,7 @@ bool fleets__supply(void *ctx, size_t pool, size_t region, struct policy_supply 
         with_warm = maximum > ready ? maximum : ready;
     int64_t burst = fleets__orders_fail(site) || maximum < with_warm ? with_warm : maximum;
     *ret = (struct policy_supply){.per_replica = configured_size(site),
+                                  .vcpu = running_vcpu(site),
                                   .replicas = {(double)ready, (double)with_warm, (double)burst},
                                   .acts = fleets__mode(site->fleet) == GTM_FLEET_ACTING &&
                                           fleets__is_approved(site)};

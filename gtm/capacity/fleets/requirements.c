@@ -310,11 +310,11 @@ static void hold_for_figures(struct gtm_site_plan *sp, const struct gtm_fleet_re
         HOLD(sp, "unknown", "its demand is unknown: no endpoint there reports its load");
     else if (!(r->per_replica > 0) && r->ready < 0)
         HOLD(sp, "unknown",
-             "the number of serving replicas is unknown, so their size cannot be learned: set "
-             "`types`");
+             "the number of serving replicas is unknown, so their size cannot be learned: give "
+             "`types` with `units`");
     else if (!(r->per_replica > 0))
         HOLD(sp, "unknown",
-             "the capacity of one replica is not learned yet, and not given by `types`");
+             "the capacity of one replica is not learned yet, and not given by `units`");
     else if (st->unmeasured && !st->lost)
         HOLD(sp, "doubt", "the demand of %s is not measured, but %s", st->unmeasured,
              st->demand_kind == POLICY_DEMAND_NONE ? "unknown"
@@ -372,6 +372,20 @@ static void init_leader_state(struct fleets__site *site, const struct gtm_fleet_
     site->leader.started = started;
 }
 
+/* Returns the learned size of a replica that minimums may use, or -1. It is steadied per vCPU where
+ * those are known, so that a change of the mix is no change of the size. */
+static double steady_size(struct fleets__site *site, const struct gtm_fleet_reading *r)
+{
+    struct fleets__leader_state *m = &site->leader;
+    double vcpu = r->vcpu > 0 ? r->vcpu : 1;
+    if (m->size_per_vcpu != (r->vcpu > 0))
+        m->size = (struct policy_replica_size){0};
+    m->size_per_vcpu = r->vcpu > 0;
+    double size = policy_replica_size_step(&m->size, r->per_replica / vcpu, r->ready,
+                                           fleets__mono_ms(site->fleet->fleets));
+    return size > 0 ? size * vcpu : -1;
+}
+
 /* Also updates r with the replica size and the demand that the minimums are computed from. */
 static void init_site_plan(struct gtm_site_plan *sp, struct fleets__site *site,
                            struct gtm_fleet_reading *r)
@@ -380,14 +394,14 @@ static void init_site_plan(struct gtm_site_plan *sp, struct fleets__site *site,
     bool smaller = learned && r->per_replica < r->configured;
     init_leader_state(site, r);
     if (learned)
-        r->per_replica = policy_replica_size_step(&site->leader.size, r->per_replica, r->ready,
-                                                  fleets__mono_ms(site->fleet->fleets));
+        r->per_replica = steady_size(site, r);
     bool runaway = learned && r->per_replica < 0;
     /* A replica's idle usage makes it look small at a low load. That must not raise the minimum. */
     bool disputed = smaller && (runaway || r->seen_up_to < RAISES_FROM);
     if (disputed)
         r->per_replica = r->configured;
     site->leader.measured_size = learned && !disputed ? r->per_replica : -1;
+    site->leader.per_vcpu = r->vcpu > 0 ? site->leader.measured_size / r->vcpu : -1;
     fleets__drop_implausible(site, r);
     *sp = (struct gtm_site_plan){.site = site,
                                  .reasons = gtm_json_array(),

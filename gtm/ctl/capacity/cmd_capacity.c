@@ -24,14 +24,11 @@ static int add_fleet(const struct policy_prices *prices, struct policy_table_fle
     const struct gtm_fleet *fleet = prices->fleet;
     struct policy_table_fleet *all =
         gtm_realloc(*list, (*count + prices->regions_count + 1) * sizeof(*all));
-    double smallest = -1;
+    double smallest = gtm_fleet_smallest_units(fleet);
 
     if (all == NULL)
         return GTM_ENOMEM;
     *list = all;
-    for (size_t t = 0; t < fleet->types_count; t++)
-        if (smallest < 0 || fleet->types[t].units < smallest)
-            smallest = fleet->types[t].units;
     for (size_t i = 0; i < prices->regions_count; i++) {
         struct policy_table_fleet *to = &all[(*count)++];
         *to = (struct policy_table_fleet){

@@ -86,7 +86,7 @@ static int compute_mix(const struct policy_prices *prices, struct policy_study *
                 "the load is known only as utilisation: give the file a column requests_per_s");
         demand[r] = site >= 0 ? survey->all->services[service].sites[site].demand : -1;
     }
-    int rc = policy_mix_make(prices, demand, 0, &o->mix, err);
+    int rc = policy_mix_make(prices, demand, NULL, 0, &o->mix, err);
     if (rc != GTM_OK)
         return rc;
     for (size_t r = 0; r < o->mix.count; r++) {
@@ -122,7 +122,7 @@ void ctl_hint_measured(const struct policy_prices *prices, struct policy_study *
     size_t pool = prices->fleet->pool;
     int32_t service = survey->all->of_pool[pool];
     bool unused = false;
-    if (service < 0 || prices->fleet->types_count == 0)
+    if (service < 0 || gtm_fleet_smallest_units(prices->fleet) < 0)
         return;
     policy_study_seek(study, (size_t)service, NULL, 0);
     const struct policy_figures *figures = policy_figures_of(survey, (size_t)service);

@@ -118,6 +118,7 @@ static void parse_root(struct gtm_parse *p, struct gtm_intent *intent,
     if (!intent->has_capacity) /* its defaults, which are not shown as a section of the file */
         gtm_schema_parse(p, &gtm_capacity_table, &(struct gtm_yaml_node){.kind = GTM_YAML_MAP},
                          &intent->capacity, NULL);
+    gtm_intent_default_capacity(intent, gtm_json_get(p->keep, "capacity"));
     p->pools = intent->pools;
     if (!p->nomem)
         gtm_schema_resolve(p);

@@ -74,6 +74,10 @@ const char *gtm_address_unusable(const struct gtm_network *address);
 /* "example.com." → "example.com", in place; "." and NULL stay. */
 void gtm_drop_final_dot(char *name);
 
+/* Sets the keys of `capacity` whose defaults depend on other sections. `written` is that section as
+ * it is kept, or NULL. It gains `survive`, but `margin` stays absent unless the file has it. */
+void gtm_intent_default_capacity(struct gtm_intent *intent, struct gtm_json *written);
+
 /* After all references are filled in: paths from the file's folder; regions, pools and zones;
  * policies; drills. */
 void gtm_intent_resolve_paths(struct gtm_parse *p, struct gtm_intent *intent);

@@ -9,7 +9,10 @@
 #include "gtm/model/tables/intent_tables.h"
 #include "gtm/model/tables/later_fields.h"
 
+#include <math.h>
+
 #define LOAD_SOURCES_MAX 2000
+#define MARGIN_MAX       0.5
 
 static const char *const survive_words[] = {"any_region", "none"};
 static const struct gtm_field policy_item = {.type = GTM_T_REF, .ref = GTM_REF_POLICY};
@@ -73,13 +76,16 @@ static const struct gtm_table source_table = {.title = "load source",
 static const struct gtm_field source_item = OBJECT_ITEM(source_table);
 
 static const struct gtm_field capacity_fields[] = {
-    RATIO("buffer", 0, 10, "the minimum headroom that a scaling target keeps above its load",
+    RATIO("buffer", 0, 10,
+          "the headroom that a scaling target keeps above its load, also after a region is lost",
           GTM_AT(struct gtm_capacity_conf, buffer), .def = "30%"),
-    ENUM("survive", 0, survive_words, "none",
-         "which loss the remaining regions must be able to carry",
+    ENUM("survive", 0, survive_words, NULL,
+         "which loss the remaining regions must be able to carry; default: any_region with a "
+         "scaling target and several regions, otherwise none",
          GTM_AT(struct gtm_capacity_conf, survive)),
-    RATIO("margin", 0, 0.5,
-          "the share of each region's capacity that must stay free after a loss; default 0",
+    RATIO("margin", 0, MARGIN_MAX,
+          "the share of each region's capacity that must stay free after a loss; default: what "
+          "`buffer` leaves free in a pool with a scaling target, otherwise 0",
           GTM_AT(struct gtm_capacity_conf, margin)),
     LIST("load", GTM_F_SINGLE, source_item, 0, LOAD_SOURCES_MAX,
          "where the load of pools comes from, if not from load reports that give each endpoint's "
@@ -101,6 +107,20 @@ static const struct gtm_field capacity_fields[] = {
 const struct gtm_table gtm_capacity_table = {.title = "capacity",
                                              GTM_FIELDS(capacity_fields),
                                              .pos_offset = offsetof(struct gtm_capacity_conf, pos)};
+
+void gtm_intent_default_capacity(struct gtm_intent *intent, struct gtm_json *written)
+{
+    struct gtm_capacity_conf *conf = &intent->capacity;
+    bool scales = intent->fleets_count > 0;
+    if (!gtm_json_get(written, "survive")) {
+        conf->survive =
+            scales && intent->regions_count > 1 ? GTM_SURVIVE_ANY_REGION : GTM_SURVIVE_NONE;
+        gtm_json_add_str(written, "survive", survive_words[conf->survive]);
+    }
+    /* The buffer is a share of the load, and the margin is a share of the capacity. */
+    if (scales && !gtm_json_get(written, "margin"))
+        conf->margin = fmin(conf->buffer / (1 + conf->buffer), MARGIN_MAX);
+}
 
 static bool counts_replicas(const struct gtm_intent *intent, const struct gtm_load_source *source)
 {

@@ -13,10 +13,11 @@ static const struct gtm_field signal_item = {.type = GTM_T_REF, .ref = GTM_REF_S
 
 static const struct gtm_field type_fields[] = {
     NAMED("the provider's name for the instance type", GTM_AT(struct gtm_fleet_type, name)),
-    NUMBER("units", GTM_F_REQUIRED, 0.001, 1e12,
-           "what one instance can serve, in the scaling target's unit",
+    NUMBER("units", 0, 0.001, 1e12,
+           "what one instance can serve, in the scaling target's unit; default: learned from the "
+           "load, in proportion to the vCPUs",
            GTM_AT(struct gtm_fleet_type, units)),
-    NUMBER("vcpu", 0, 0, 1e6, "the number of vCPUs of one instance",
+    NUMBER("vcpu", 0, 0, 1e6, "the number of vCPUs of one instance; default: as in prices.file",
            GTM_AT(struct gtm_fleet_type, vcpu)),
     NUMBER("memory_gib", 0, 0, 1e6, "the memory of one instance, in GiB",
            GTM_AT(struct gtm_fleet_type, memory_gib)),
@@ -119,5 +120,24 @@ static const struct gtm_field fleet_fields[] = {
     OBJECT("provider", 0, gtm_provider_table, "the provider that starts and stops the instances",
            GTM_INLINE, .has_offset = offsetof(struct gtm_fleet, has_provider)),
 };
-const struct gtm_table gtm_fleet_table = {
-    .title = "fleet", GTM_FIELDS(fleet_fields), .pos_offset = offsetof(struct gtm_fleet, pos)};
+
+/* A stated size and a learned one cannot be compared while only one of the two types runs. */
+static void check_fleet(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj)
+{
+    const struct gtm_yaml_node *types = gtm_yaml_get(node, "types");
+    const struct gtm_yaml_node *first = types && types->kind == GTM_YAML_LIST ? types->first : NULL;
+    (void)obj;
+    for (const struct gtm_yaml_node *type = first; type; type = type->next) {
+        if (!gtm_yaml_get(type, "units") == !gtm_yaml_get(first, "units"))
+            continue;
+        gtm_parse_error_at(p, gtm_place_of(type),
+                           "only some types of scaling target '%s' have 'units': give it for all, "
+                           "or for none, so that gtm learns the sizes",
+                           gtm_parse_text(node, "name", ""));
+        return;
+    }
+}
+const struct gtm_table gtm_fleet_table = {.title = "fleet",
+                                          GTM_FIELDS(fleet_fields),
+                                          .pos_offset = offsetof(struct gtm_fleet, pos),
+                                          .check = check_fleet};

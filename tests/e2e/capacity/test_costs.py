@@ -12,7 +12,7 @@ import gtmctl
 import harness
 from cluster_harness import REGIONS, gtm_cluster
 from cost_world import FLEET, LIST, UNITS, Fleet, ctl, fleet, intent
-from fleet_world import DEMAND, EU, US, Server, World
+from fleet_world import DEFAULTS, DEMAND, EU, US, Server, World
 from harness import BUILD, ZONE
 from lengths import long
 from openapi import fits_openapi
@@ -70,7 +70,7 @@ def both_answers(files):
     return mix["mix"], promise["services"][0], next(p for p in promise["services"][0]["promises"] if p["in_force"])
 
 
-@pytest.mark.parametrize("capacity, left", [({}, 3), ({"margin": "40%"}, 5), ({"survive": "none"}, 2.6)])
+@pytest.mark.parametrize("capacity, left", [({}, 3), (DEFAULTS, 3.9), ({"margin": "40%"}, 5), ({"survive": "none"}, 2.6)])
 def test_a_promise_costs_what_its_mix_costs(files, capacity, left):
     (files / "cluster.yaml").write_text(intent(capacity=capacity, mix={"spot_max": 0.4, "owned": {US: {"a.large": 2}}}))
     mix, _, promise = both_answers(files)
@@ -141,6 +141,47 @@ def test_the_mix_follows_the_measured_size_and_the_promise_follows_the_mix():
         w.report(rps=DEMAND / 2, load=0.895)  # 20 instances carry 50 each
         plan = w.wait("in_force", lambda now: all(r["units"] == 50 * sum(p["on_demand"] + p["spot"] for p in r["pools"]) for r in now["regions"]))
         assert plan["per_month"] == pytest.approx(first["per_month"], rel=0.06)
+
+
+def test_types_without_units_are_learned_by_their_vcpus():
+    """A vCPU serves 50. Large instances run at first, and the mix replaces them."""
+    def units(region):
+        return sum(UNITS[p["type"]] * p["count"] for p in w.provider.sites[region]["pools"])
+
+    def planned(plan):
+        return [r["units"] for r in plan["regions"]] == [sum(UNITS[p["type"]] * (p["on_demand"] + p["spot"]) for p in r["pools"])
+                                                         for r in plan["regions"]]
+
+    with fleet(types=[{"name": name} for name in UNITS], mix={"spot_max": 0.4, "churn_max": 1},
+               running=[{"type": "a.large", "spot": False, "count": 20}]) as w:
+        for region, web in w.webs.items():
+            web.report = lambda r=region: {"rps": DEMAND, "load": DEMAND / units(r)} if r in w.provider.sites else {}
+        plan = w.wait("in_force")
+        sizes = [r["units"] for r in plan["regions"]]
+        assert planned(plan) and 3 * DEMAND <= sum(sizes) - max(sizes) < 3.3 * DEMAND
+        w.until(lambda: w.column("floor"), [sum(p["on_demand"] + p["spot"] for p in r["pools"]) for r in plan["regions"]])
+        w.say("start")
+        w.until(lambda: [units(r) for r in REGIONS], sizes)
+        assert w.spot(US)
+        w.until(lambda: [s["capacity"]["hot"] for s in w.node.get("/capacity").item["services"][0]["sites"]], pytest.approx(sizes, rel=0.03))
+
+
+def test_without_the_running_types_only_the_replica_is_learned():
+    with fleet(types=[{"name": name} for name in UNITS]) as w:
+        w.report(rps=DEMAND, load=DEMAND / 2000)
+        w.until(lambda: w.column("per_replica"), [pytest.approx(100)] * 3)
+        w.wait("waits", lambda why: "the types that the provider reports" in why)
+        assert w.mix("in_force") is None
+
+
+def test_sizes_are_stated_for_all_types_or_none(files):
+    check, mix = ("validate", "-f", files / "cluster.yaml"), ("fleet", "mix", "www", "-f", files / "cluster.yaml", "--load", files / "load.csv")
+    (files / "cluster.yaml").write_text(intent(types=[{"name": "a.small", "units": 100}, {"name": "a.large"}]))
+    assert "give it for all, or for none" in ctl(*check, code=1)
+    (files / "cluster.yaml").write_text(intent(types=[{"name": "a.small"}, {"name": "a.large"}]))
+    assert "warning" not in ctl(*check) and "gtmd learns it" in " ".join(ctl(*mix, code=1).split())
+    (files / "prices.csv").write_text(LIST.replace("a.large,8,", "a.large,,"))
+    assert "give that type `vcpu`" in " ".join(ctl(*check).split())
 
 
 @long

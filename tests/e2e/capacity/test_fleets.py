@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from fleet_world import AP, DEMAND, EU, US, kubes, standalone
+from fleet_world import AP, DEFAULTS, DEMAND, EU, US, kubes, standalone
 from harness import wait_for
 from kube_store import BUFFERS, HPAS
 from lengths import long, one_in
@@ -268,6 +268,13 @@ def test_the_size_of_a_replica_is_learned(clusters):
         w.until(w.floors, [27] * 3, 120)
         w.looks(40)
         assert all(w.orders(r) in ([27], [24, 27]) for r in clusters) and w.column("aim") == [27] * 3  # 24: before the others had learned
+
+
+@pytest.mark.parametrize("capacity, minimum", [(DEFAULTS, 35), ({**DEFAULTS, "buffer": "22%"}, 33), ({"survive": None, "margin": "10%"}, 30)])
+def test_a_scaling_target_alone_keeps_its_buffer_after_a_loss(clusters, capacity, minimum):
+    with standalone(clusters, capacity=capacity) as w:
+        w.until(lambda: (w.column("floor"), w.column("binds")), ([minimum] * 3, ["survive"] * 3))
+        assert w.node.get("/capacity").item["survive"] == "any_region" and w.problem("RegionLossNotCovered")
 
 
 def test_without_the_split_the_neighbour_is_ready_for_all(clusters):

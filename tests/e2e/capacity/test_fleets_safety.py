@@ -98,7 +98,7 @@ def test_the_provider_metric_needs_types(clusters):
         w.report(rps=DEMAND, load=0.5)
         w.until(lambda: (w.column("demand"), w.holds(US)), ([DEMAND] * 3, ["unknown"]))
         w.say("start")
-        w.until(lambda: "set `types`" in w.ctl("fleet", "why", "www"), True)
+        w.until(lambda: "give `types` with `units`" in w.ctl("fleet", "why", "www"), True)
         assert not [name for name in w.node.metrics() if name.startswith("gtm_fleet_floor")]
         reload(w, w.intent(provider={"kind": "metric"}))
         w.until(lambda: w.node.metrics().get('gtm_fleet_floor{fleet="www",region="eu-west"}'), 27)

@@ -33,7 +33,7 @@ def test_prices_ceilings_and_a_measured_start():
 
 def test_a_loss_and_an_evacuation_leave_receipts():
     fleets = [{"name": "www", "pool": "www", "provider": {"kind": "metric"}, "prices": PRICES}]
-    text = intent([address(n) for n in (11, 12, 13)], ttl="1s", more="fleets: " + json.dumps(fleets))
+    text = intent([address(n) for n in (11, 12, 13)], capacity="capacity: {margin: 0}", ttl="1s", more="fleets: " + json.dumps(fleets))
     with loaded(60) as servers, gtmd(text, zones={"example.com.zone": ZONE}) as node:
         def explain():
             return check(node.get(f"/explain?name=www.example.com&client={USERS[US]}"), "Explain").get("transfer")

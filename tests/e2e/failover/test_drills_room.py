@@ -9,7 +9,7 @@ import pytest
 
 from disks import fill, free, mounted
 from drill_world import begin, drill, end, ended, eu_is_home, intent, reach, report, soaking, standalone as plain
-from fleet_world import AP, EU, US, kubes, standalone
+from fleet_world import AP, DEMAND, EU, PER_REPLICA, US, kubes, standalone
 from harness import wait_for
 from lengths import long
 
@@ -42,6 +42,25 @@ def test_it_waits_for_room_that_fleets_start():
         for kube in w.kubes.values():
             kube.store.room = 1000
         end(w.node, run, "PASS")
+
+
+def test_a_drill_at_the_default_minimums_passes_although_users_spread_unevenly():
+    with fleet(margin=None) as w:
+        w.say("start")
+        wait_for(lambda: w.column("ready") == w.floors() == w.column("floor"), "the minimums run", every_s=0.2)
+        ready = dict(zip(w.kubes, w.column("ready")))
+        for region, kube in w.kubes.items():
+            kube.store.room = ready[region]  # no further replica starts in time
+        run = begin(w.node, duration_s=15)
+        reach(w.node, run, "soak")
+        loads = {US: 0, EU: 1.5 * DEMAND * 1.05, AP: 1.5 * DEMAND * 0.95}
+        for region, web in w.webs.items():
+            web.report = lambda r=region: {"rps": loads[r], "load": loads[r] / PER_REPLICA / ready[r]}
+        w.until(lambda: w.node.get("/capacity").item["services"][0]["sites"][1]["load"], pytest.approx(loads[EU], abs=1))
+        wait_for(lambda: report(w.node, run)["step"] != "soak", "the users return", 60, 0.1)
+        w.report(rps=DEMAND)
+        end(w.node, run, "PASS")
+        assert list(ready.values()) == [35] * 3
 
 
 def test_floors_rise_when_users_leave_as_for_any_drain():

@@ -29,7 +29,7 @@ def provide(request):
     """The webhook, which starts at once what it is told to."""
     assert request.command == "POST"
     asked, server = json.loads(request.rfile.read(int(request.headers["Content-Length"]))), request.server
-    site = server.sites.setdefault(asked["region"], {"floor": 20, "ready": 20})
+    site = server.sites.setdefault(asked["region"], {"floor": 20, "ready": 20, "pools": server.running})
     if asked["call"] == "order":
         site.update(floor=asked["floor"], ready=asked["floor"], pools=asked.get("mix", []))
     closed = [{"type": t, "spot": True, "count": 0, "closed": True} for t in server.closed if asked["region"] == US]
@@ -57,10 +57,11 @@ class Fleet(World):
 
 
 @contextlib.contextmanager
-def fleet(catalogue=LIST, **kw):
+def fleet(catalogue=LIST, running=(), **kw):
+    """`running`: the instance pools that the provider reports before its first order."""
     with contextlib.ExitStack() as stack:
         provider = stack.enter_context(serving((address(201), 0), provide))
-        provider.sites, provider.closed = {}, []
+        provider.sites, provider.closed, provider.running = {}, [], list(running)
         w = Fleet(provider)
         w.webs = {r: stack.enter_context(contextlib.closing(Server(address(11 + i)))) for i, r in enumerate(REGIONS)}
         text = intent(f"http://{address(201)}:{provider.server_port}/", **kw)

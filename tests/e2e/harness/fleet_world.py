@@ -3,7 +3,8 @@
 
 With 1,790 requests a second in each and 100 a replica, the load fills 18 replicas, two more are 20, the buffer makes 24, and any
 lost region fits with 27; after a loss each survivor gets 29 at once, 35 with the buffer in the leader's next round, and
-room for a second loss after `lower.after`.
+room for a second loss after `lower.after`. That is with `margin: 0`, which keeps these reasons apart. With capacity=DEFAULTS, the
+buffer is also kept after a loss, which takes 35.
 """
 import contextlib
 import itertools
@@ -22,6 +23,7 @@ from room_world import Loaded
 
 US, EU, AP = REGIONS
 DEMAND, PER_REPLICA = 1790, 100
+DEFAULTS = {"survive": None, "margin": None}
 numbers = itertools.count(1)
 
 
@@ -65,8 +67,9 @@ class World:
                  "provider": {"kind": "kubernetes", "namespace": self.space, "object": "deployments/www", **(provider or {})}, **fleet}
         if fleet["provider"]["kind"] != "kubernetes":
             fleet["provider"] = provider
-        extra = (f"capacity: {json.dumps({'survive': 'any_region', **(capacity or {})})}\n"
-                 f"fleets: {json.dumps([{k: v for k, v in fleet.items() if v is not None}])}\n{more}")
+        capacity = {k: v for k, v in {"survive": "any_region", "margin": 0, **(capacity or {})}.items() if v is not None}
+        extra = f"capacity: {json.dumps(capacity)}\n" if capacity else ""
+        extra += f"fleets: {json.dumps([{k: v for k, v in fleet.items() if v is not None}])}\n{more}"
         text = cluster(extra=extra, addresses=addresses, monitor=", load: {requests_per_s: /rps, load: /load, latency_ms: /ms}")
         text = text if near else "".join(line for line in text.splitlines(True) if " near" not in line)
         return text.replace("interval: 200ms", "interval: 1s, timeout: 900ms").replace("30s}", "1s}").replace("5s}", "1s}")

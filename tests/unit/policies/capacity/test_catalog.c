@@ -210,8 +210,8 @@ static void a_fleet_gets_prices_and_a_problem(void **state)
     assert_int_equal(policy_prices_read_catalog(vms, list, strlen(list), &err), GTM_OK);
     assert_true(policy_price_replica(vms, 1) == 0.15 && policy_price_owned(vms, 0) == 0.24);
     assert_true(policy_price_pool(vms, 0, "a", POLICY_STEADY, 6) == 0.2);
-    assert_int_equal(policy_mix_make(vms, (double[]){2.1, -1}, 0, &mix, &err), GTM_EINVAL);
-    assert_int_equal(policy_mix_make(vms, (double[]){2.1, 0.9}, 1000, &mix, &err), GTM_OK);
+    assert_int_equal(policy_mix_make(vms, (double[]){2.1, -1}, NULL, 0, &mix, &err), GTM_EINVAL);
+    assert_int_equal(policy_mix_make(vms, (double[]){2.1, 0.9}, NULL, 1000, &mix, &err), GTM_OK);
     assert_true(mix.spot_max == 700 && mix.buffer == 300 && mix.budget == 1000000);
     const struct policy_offer *us = mix.sites[0].offers;
     assert_true(mix.sites[0].demand == 3 * us[0].units && mix.sites[0].demand == 7 * us[1].units);

@@ -225,6 +225,18 @@ static void a_loss_must_leave_the_margin_free(void **state)
     has("/text", "Yes");
 }
 
+static void the_buffer_is_a_margin_only_where_gtm_scales(void **state)
+{
+    static const char *const more[] = {"fleets: [{name: f, pool: www}]",
+                                       "fleets: [{name: f, pool: api}]"};
+    for (int i = 0; i < 2; i++) {
+        begin((struct loss_world){.endpoint = LOSS_WORLD_1000, .more = more[i]},
+              "region,rps\nus,600\neu,600\nap,600\n");
+        simulate("us", NULL);
+        has("/fit", i ? "fits" : "short");
+    }
+}
+
 static void no_yes_against_the_utilisation(void **state)
 {
     begin(SIZED, "region,rps,load,capacity\nus,450,.9,1000\neu,450,.9,1000\nap,450,.9,1000\n");
@@ -460,6 +472,7 @@ int main(void)
         cmocka_unit_test(a_region_without_a_row_is_not_idle),
         cmocka_unit_test(capacity_says_where_it_comes_from),
         cmocka_unit_test(a_loss_must_leave_the_margin_free),
+        cmocka_unit_test(the_buffer_is_a_margin_only_where_gtm_scales),
         cmocka_unit_test(no_yes_against_the_utilisation),
         cmocka_unit_test(each_loss_has_its_own_peak),
         cmocka_unit_test(the_peak_is_that_of_trying_every_moment),
