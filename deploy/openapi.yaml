@@ -2402,7 +2402,8 @@ components:
       required: [name, level, plan, region, schedule, next, held_why, overdue, last_pass, running, runs]
       properties:
         name: {type: string}
-        level: {$ref: "#/components/schemas/DrillLevel"}
+        level: {enum: [evaluate, dry_run, isolated, restore, drain, switchover, fault, next], description: "next: drain, fault and switchover in turn"}
+        next_level: {$ref: "#/components/schemas/DrillLevel"}
         plan: {type: [string, "null"]}
         region: {type: [string, "null"], description: "next: all regions in turn"}
         next_region: {type: [string, "null"]}

@@ -12,6 +12,9 @@
 #include "gtm/config/apply_int.h"
 #include "gtm/coord/audit.h"
 #include "gtm/coord/docs.h"
+#include "gtm/model/drill.h"
+#include "gtm/model/fleet.h"
+#include "gtm/model/intent_later.h"
 #include "gtm/model/level.h"
 #include "gtm/model/revision/claim.h"
 #include "gtm/model/tables/intent_waiting.h"
@@ -414,17 +417,22 @@ static void list_what_begins(struct apply *a, const struct gtm_intent *intent)
 }
 
 /* The previous release would refuse the whole configuration. */
-static int check_monitor_kinds(struct apply *a, const struct gtm_intent *intent)
+static int check_new_keys(struct apply *a, const struct gtm_intent *intent)
 {
-    char lack[GTM_NAME_MAX + 48];
-    for (size_t i = 0; i < intent->monitors_count; i++) {
-        if (intent->monitors[i].kind != GTM_MONITOR_MYSQL)
-            continue;
-        snprintf(lack, sizeof(lack), "lacks the kind mysql of monitor '%s'",
-                 intent->monitors[i].name);
-        return check_no_older_node(a, lack);
-    }
-    return GTM_OK;
+    char lack[GTM_NAME_MAX + 64] = "";
+    for (size_t i = 0; !lack[0] && i < intent->monitors_count; i++)
+        if (intent->monitors[i].kind == GTM_MONITOR_MYSQL)
+            snprintf(lack, sizeof(lack), "lacks the kind mysql of monitor '%s'",
+                     intent->monitors[i].name);
+    for (size_t i = 0; !lack[0] && i < intent->fleets_count; i++)
+        if (gtm_fleet_learns_types(&intent->fleets[i]))
+            snprintf(lack, sizeof(lack), "needs 'units' in the types of scaling target '%s'",
+                     intent->fleets[i].name);
+    EACH_ITEM(drill, gtm_intent_section(intent, "drills"))
+        if (!lack[0] && gtm_json_is(drill, "level", GTM_DRILL_NEXT))
+            snprintf(lack, sizeof(lack), "lacks the level next of drill '%s'",
+                     gtm_json_str(drill, "name", ""));
+    return lack[0] ? check_no_older_node(a, lack) : GTM_OK;
 }
 
 static void on_checked(void *arg, const struct gtm_reload_result *result)
@@ -434,7 +442,7 @@ static void on_checked(void *arg, const struct gtm_reload_result *result)
     a->trial = result->trial ? gtm_json_copy(result->trial) : NULL;
     a->code = result->code;
     if (!a->code && a->sync && result->intent)
-        a->code = check_monitor_kinds(a, result->intent);
+        a->code = check_new_keys(a, result->intent);
     if (!a->code) {
         a->begins = gtm_json_array();
         if (a->sync && result->intent) {

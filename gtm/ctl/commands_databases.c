@@ -380,9 +380,10 @@ static const struct ctl_command rows[] = {
     {"drill", "run", "[DRILL]", 0, 1, OPTIONS(FOLLOW, opt_drill, ctl_opt_paper),
      "Run a disaster recovery drill now, and print the result",
      "  The command asks for confirmation; without a terminal, give --yes. With --dry-run, it "
-     "shows only the precheck. After a pass it prints a short summary, and otherwise the full "
-     "report. With -o wide, it always prints each step and the full report. Stopping the command "
-     "does not stop the drill.\n"
+     "shows only the precheck. A run waits up to 15 minutes for a failback or a cooldown to end, "
+     "and for scaling targets to add capacity. After a pass it prints a short summary, and "
+     "otherwise the full report. With -o wide, it always prints each step and the full report. "
+     "Stopping the command does not stop the drill.\n"
      "  The exit status is 0 for PASS, or for a start with --no-wait; 9 for FAIL; 6 for ABORTED; "
      "1 for INCONCLUSIVE; and 5 for a refusal, PRECHECK_FAILED or CAPACITY_FAILED. It is 7 if "
      "the drill is PARKED (blocked), if --timeout has expired, or if a check of a dry run is "

@@ -26,7 +26,7 @@
 #define GTM_DRILL_KEPT_PREFIX   "drill/kept/"
 #define GTM_DRILL_REPORT_PREFIX "archive/drill/"
 #define GTM_DRILL_NOTES_PREFIX  "archive/drill-notes/"
-#define GTM_DRILL_NEXT          "next"     /* as a region: all in turn */
+#define GTM_DRILL_NEXT          "next"     /* as a region or a level: all in turn */
 #define GTM_DRILL_EVACUATE      "evacuate" /* the plan that is built in */
 
 enum gtm_drill_level {
@@ -39,6 +39,8 @@ enum gtm_drill_level {
     GTM_DRILL_FAULT,
     GTM_DRILL_LEVELS
 };
+#define GTM_DRILL_LEVEL_WORDS \
+    "evaluate", "dry_run", "isolated", "restore", "drain", "switchover", "fault"
 extern const char *const gtm_drill_level_words[GTM_DRILL_LEVELS];
 /* Does it move users? */
 static inline bool gtm_drill_moves(enum gtm_drill_level level)
@@ -72,6 +74,7 @@ struct gtm_drill {
     const char *region; /* with.region: a name, GTM_DRILL_NEXT, or "" */
     const char *schedule, *timezone;
     const char *calendar; /* NULL: none */
+    bool rotates; /* level: next. Each run has its own `level`; without a run, that is drain */
     enum gtm_drill_level level;
     uint64_t duration_ms;
     uint64_t target_ms;   /* the longest time without an answer that passes */
@@ -83,5 +86,7 @@ struct gtm_drill {
 void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item,
                     struct gtm_drill *ret);
 bool gtm_drill_find(const struct gtm_intent *intent, const char *name, struct gtm_drill *ret);
+/* Sets the level of that name, if there is one, and the target that follows from it. */
+void gtm_drill_set_level(struct gtm_drill *drill, const char *word);
 
 #endif

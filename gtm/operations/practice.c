@@ -373,7 +373,7 @@ void gtm_operations__recall(struct gtm_handle *handle, const struct gtm_order_ch
 
 /* --- for the drill --- */
 
-static bool any_checked(const struct gtm_intent *intent, int region)
+bool gtm_practice_is_checked(const struct gtm_intent *intent, int region)
 {
     for (const struct gtm_pool *p = intent->pools; p < intent->pools + intent->pools_count; p++) {
         bool checked = false;
@@ -401,7 +401,7 @@ int gtm_practice_plan(struct gtm_operations *ops, const struct gtm_practice *pra
         return gtm_error_set(err, GTM_ENOTFOUND, "there is no region '%s'", practice->region);
     if (!loss && (practice->percent == 0 || practice->percent > 100))
         return gtm_error_set(err, GTM_EINVAL, "a drill moves 1 to 100 %% of a region's users");
-    if (loss && !any_checked(facts->intent, region))
+    if (loss && !gtm_practice_is_checked(facts->intent, region))
         return gtm_error_set(err, GTM_ESTATE,
                              "no endpoint in %s has a monitor, so its loss would not be noticed",
                              practice->region);

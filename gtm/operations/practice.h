@@ -31,6 +31,8 @@ struct gtm_practice {
     uint32_t hold_ms; /* at most GTM_PRACTICE_HOLD_MS */
 };
 
+/* Returns whether a monitor checks an endpoint in the region, so that its loss would be noticed. */
+bool gtm_practice_is_checked(const struct gtm_intent *intent, int region);
 /* What the safety rules say of it, as of a planned drain. As gtm_operations_plan; also
  * GTM_ENOTFOUND and GTM_ESTATE, with err: it cannot be practised there. */
 int gtm_practice_plan(struct gtm_operations *ops, const struct gtm_practice *practice,

@@ -97,10 +97,16 @@ static enum gtm_check_result poll_precheck(struct policy_drill *d, struct gtm_st
                 {POLICY_CHECK_SCALING_UP, GTM_DRILL_CAPACITY_FAILED, POLICY_DRILL_SCALE_UP_MS}};
     const char *awaited = NULL;
     stop_if_late(d, POLICY_DRILL_SCALE_UP_MS);
+    /* Other checks may fail only because of that state, so they count once it has passed. */
+    if (d->checks[POLICY_CHECK_SETTLING] && d->step_ms >= POLICY_DRILL_SCALE_UP_MS)
+        policy_drill_stop(d, GTM_DRILL_PRECHECK_FAILED, d->first_text[POLICY_CHECK_SETTLING]);
+    if (d->checks[POLICY_CHECK_SETTLING] && !d->outcome)
+        return keep_waiting(out, d->first_text[POLICY_CHECK_SETTLING]);
     for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
         if (!d->checks[ends[i].found])
             continue;
-        if (d->step_ms >= ends[i].after_ms)
+        if (d->step_ms >=
+            ends[i].after_ms + (ends[i].found == POLICY_CHECK_WAITS ? d->settled_ms : 0))
             policy_drill_stop(d, ends[i].outcome, d->first_text[ends[i].found]);
         awaited = d->first_text[ends[i].found];
     }

@@ -25,7 +25,7 @@
 
 #define POLICY_DRILL_LATE_MS     60000 /* a scheduled run that is later than this is skipped */
 #define POLICY_DRILL_PRECHECK_MS 20000u
-#define POLICY_DRILL_SCALE_UP_MS 900000u /* for the other regions to scale up */
+#define POLICY_DRILL_SCALE_UP_MS 900000u /* for the other regions to scale up, or to settle */
 #define POLICY_DRILL_TIMEOUT_MS  60000u  /* the time-out of baseline and verify */
 
 /* In the order of the machine's table. */
@@ -52,6 +52,7 @@ enum policy_check {
     POLICY_CHECK_NOT_OK,
     POLICY_CHECK_NO_CAPACITY, /* the other regions cannot take the traffic */
     POLICY_CHECK_SCALING_UP,  /* not yet, but scaling targets are adding the capacity */
+    POLICY_CHECK_SETTLING,    /* a state that passes by itself, such as a failback, is in the way */
     POLICY_CHECKS
 };
 
@@ -62,6 +63,7 @@ struct policy_drill {
     /* The caller keeps these two from turn to turn. The machine may set them too. */
     enum gtm_drill_outcome outcome;
     char why[GTM_OPERATION_TEXT_BYTES];
+    uint64_t settled_ms; /* the caller's: how far into the precheck a check was last SETTLING */
     /* What the caller has found in this turn. It counts for `step` only: the next step waits for a
      * turn of its own. */
     enum policy_drill_step step;

@@ -10,7 +10,7 @@
 #include "gtm/ctl/operations/follow.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
-#include "gtm/model/drill.h"
+#include "policies/failover/drill.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -116,6 +116,7 @@ static void add_schedule(struct gtm_buf *out, const struct gtm_json *d)
 {
     const char *region = ctl_text(d, "region"), *held = ctl_text(d, "held_why");
     const char *next_region = ctl_text(d, "next_region");
+    const char *level = ctl_has(d, "level", GTM_DRILL_NEXT) ? ctl_text(d, "next_level") : "";
     const char *calendar = ctl_text(d, "calendar");
     bool overdue = gtm_json_bool(d, "overdue", false);
     char text[CTL_DRILL_TEXT_BYTES];
@@ -127,8 +128,9 @@ static void add_schedule(struct gtm_buf *out, const struct gtm_json *d)
         ctl_line(out, 13, "  schedule   %s (%s)%s%s", ctl_text(d, "schedule"),
                  gtm_json_str(d, "timezone", "UTC"), calendar[0] ? ", calendar " : "", calendar);
     if (gtm_json_str(d, "next", NULL) != NULL)
-        ctl_line(out, 13, "  next       %s UTC%s%s%s%s", ctl_drill_time(d, "next", text),
-                 next_region[0] ? ", " : "", next_region, held[0] ? "; held: " : "", held);
+        ctl_line(out, 13, "  next       %s UTC%s%s%s%s%s%s", ctl_drill_time(d, "next", text),
+                 next_region[0] ? ", " : "", next_region, level[0] ? ", level " : "", level,
+                 held[0] ? "; held: " : "", held);
     else
         ctl_line(out, 13, "  next       %s", held[0] ? held : "only by hand");
     if (gtm_json_str(d, "missed", NULL) != NULL)
@@ -250,6 +252,9 @@ static int confirm_run(const struct ctl *ctl, const struct gtm_json *precheck)
     if (gtm_json_str(precheck, "outcome", NULL) != NULL)
         ctl_line(&out, 2, "If it ran now, it would end as %s: %s", ctl_text(precheck, "outcome"),
                  ctl_text(precheck, "verdict"));
+    else if (ctl_drill_pending_check(precheck) != NULL)
+        ctl_line(&out, 2, "The drill waits before it begins, for %u minutes at most: %s",
+                 POLICY_DRILL_SCALE_UP_MS / 60000, ctl_drill_pending_check(precheck));
     ctl_put_stderr(&out);
     return ctl_confirm(ctl);
 }

@@ -190,14 +190,17 @@ const char *setup__cluster_yaml(struct setup_plan *plan, const struct setup_clus
                  "\n## Where alerts go. The other formats are slack, pagerduty and alertmanager.\n"
                  "# alerts:\n"
                  "#   - to: [{format: json, webhook: \"https://alerts.example.com/gtm\"}]\n"
-                 "\n## A drill that moves the users out of one region, and back, each Tuesday at "
-                 "10:00 UTC.\n"
+                 "\n## A drill each Tuesday at 10:00 UTC, which takes the regions in turn.\n"
+                 "## In each, one run drains the users, and the next simulates a failure.\n"
+                 "## A third moves the database's primary away and back, if it is there.\n"
+                 "## With level: drain, only users move.\n"
                  "# drills:\n"
-                 "#   - {name: weekly, with: {region: next}, schedule: \"0 10 * * TUE\", "
-                 "duration: 10m}\n"
+                 "#   - {name: weekly, level: next, with: {region: next}, "
+                 "schedule: \"0 10 * * TUE\", duration: 10m}\n"
                  "\n## A warning when the other regions could not take a lost region's traffic. It "
                  "needs load\n## figures from your servers, such as a monitor with load: "
                  "{requests_per_s: /rps, load: /cpu}.\n"
+                 "## A scaling target (fleets) turns this on by itself.\n"
                  "# capacity: {survive: any_region}\n");
     return setup_take(plan, &out);
 }

@@ -23,7 +23,7 @@ static int prepare_run(struct gtm_drills *drills, const struct gtm_drill_command
     if (cmd->region && gtm_intent_region(drills->intent, cmd->region) < 0)
         return gtm_error_set(err, GTM_ENOTFOUND, "there is no region '%.64s': gtmctl region list",
                              cmd->region);
-    struct gtm_drill conf = entry->conf;
+    struct gtm_drill conf = drills__next_run(drills, entry, cmd->region, 0);
     struct gtm_operation *op = &run->op;
     conf.duration_ms = cmd->duration_ms ? cmd->duration_ms : conf.duration_ms;
     run->drills = drills;
@@ -35,8 +35,7 @@ static int prepare_run(struct gtm_drills *drills, const struct gtm_drill_command
     snprintf(op->by, sizeof(op->by), "%s", cmd->by ? cmd->by : "");
     snprintf(op->reason, sizeof(op->reason), "%s", cmd->reason ? cmd->reason : "");
     snprintf(op->owner, sizeof(op->owner), "%s", drills->host->now->node->name);
-    snprintf(op->from, sizeof(op->from), "%s",
-             cmd->region ? cmd->region : drills__next_region(drills, entry, 0));
+    snprintf(op->from, sizeof(op->from), "%s", conf.region);
     snprintf(op->to, sizeof(op->to), "%s", conf.name);
     snprintf(op->with, sizeof(op->with), "%s", gtm_drill_level_words[conf.level]);
     run->drill.step = POLICY_DRILL_STEPS; /* no step has been examined */
@@ -78,8 +77,10 @@ static int commit_beginning(struct drills__run *run, const struct gtm_drill_comm
     char key[DRILLS_KEY_BYTES], subject[DRILLS_KEY_BYTES];
     if (slot_ms)
         gtm_json_add_i64(gtm_json_without(state, "dealt_ms"), "dealt_ms", slot_ms);
-    if (!cmd->region)
+    if (!cmd->region || run->conf.rotates)
         gtm_json_add_str(gtm_json_without(state, "turn"), "turn", run->op.from);
+    if (run->conf.rotates)
+        gtm_json_add_str(gtm_json_without(state, "turn_level"), "turn_level", run->op.with);
     char *state_text = gtm_json_print(state, false), *text = gtm_json_print(run->record, false);
     int rc = entry && state_text && text ? GTM_OK : GTM_ENOMEM;
     drills__state_key(cmd->drill, key);

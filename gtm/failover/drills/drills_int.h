@@ -18,12 +18,12 @@ struct drills__entry {
     struct gtm_drill conf;
     struct policy_schedule schedule;
     struct gtm_error error; /* why its schedule is unusable; an empty text: it is usable */
-    /* drill/state/<name>: {since_ms, dealt_ms, missed_ms, passed_ms, overdue_ms, turn, regions:
-     * {NAME: passed_ms}, passes: {SUBJECT: {level, duration_ms, at}}, runs: [summary…]}. Its
-     * JSON is NULL until the leader has written the first. */
+    /* drill/state/<name>: {since_ms, dealt_ms, missed_ms, passed_ms, overdue_ms, turn, turn_level,
+     * regions: {NAME: passed_ms}, passes: {SUBJECT: {level, duration_ms, at}}, runs: [summary…]}.
+     * Its JSON is NULL until the leader has written the first. */
     struct gtm_doc state;
     int64_t reported_ms;               /* the last missed slot for which an event was added */
-    uint8_t eligible[GTM_REGIONS_MAX]; /* regions.c's cache of the regions that `next` may choose */
+    uint8_t eligible[GTM_REGIONS_MAX]; /* regions.c's cache of what `next` may choose */
     uint64_t eligible_until_ms;
 };
 
@@ -79,9 +79,11 @@ bool drills__is_forbidden(const struct gtm_intent *intent, const struct gtm_dril
 /* Returns the Unix time at which the drill becomes overdue, unless it passes before. */
 int64_t drills__overdue_ms(const struct gtm_drills *drills, const struct drills__entry *entry);
 
-/* regions.c. Returns the region of the next run, or of the one `ahead` runs later; "" for none. */
-const char *drills__next_region(const struct gtm_drills *drills, struct drills__entry *entry,
-                                unsigned ahead);
+/* regions.c. Returns the drill with the level and the region of its next run, or of the one `ahead`
+ * runs later if those before it pass. The region is "" for none. `region` replaces the drill's own,
+ * unless it is NULL. */
+struct gtm_drill drills__next_run(const struct gtm_drills *drills, struct drills__entry *entry,
+                                  const char *region, unsigned ahead);
 /* Lists in a new run's record the regions that `next` has skipped to reach the run's own. */
 void drills__report_skipped(struct drills__run *run, const struct drills__entry *entry);
 bool drills__has_endpoints(const struct gtm_intent *intent, const char *region);

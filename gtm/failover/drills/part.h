@@ -84,8 +84,8 @@ enum drills__check_result {
     DRILLS_NOT_OK,
     DRILLS_NO_CAPACITY, /* precheck: CAPACITY_FAILED */
     DRILLS_SCALING_UP,  /* precheck: scaling targets are adding capacity; a much longer wait */
-    DRILLS_REPORTED /* verify: a failure that left no damage, and was already given to drills__stop
-                     */
+    DRILLS_SETTLING,    /* precheck: it passes by itself; as long, and other checks wait for it */
+    DRILLS_REPORTED /* verify: a failure that left no damage, and that drills__stop already has */
 };
 /* Records a check of precheck or verify. Its text should have the value beside its bound. */
 GTM_PRINTF(4, 5)

@@ -45,6 +45,9 @@ static enum drills__check_result ruling_result(const struct drills__run *run,
 {
     if (ruling->word != POLICY_RULE_BLOCKED)
         return DRILLS_OK;
+    if (ruling->rule->kind == GTM_RULE_COOLDOWN && gtm_drill_moves(run->conf.level) &&
+        run->drill.step == POLICY_DRILL_PRECHECK && !run->drill.checks[POLICY_CHECK_NOT_OK])
+        return DRILLS_SETTLING;
     if (ruling->rule->kind != GTM_RULE_CAPACITY_LEFT)
         return DRILLS_NOT_OK;
     return ruling->room_comes && gtm_drill_moves(run->conf.level) ? DRILLS_SCALING_UP

@@ -77,6 +77,41 @@ static int64_t orders_checksum(const struct drills__run *run,
     return sum;
 }
 
+/* Returns whether the endpoint is healthy, and gets the rest of its users by itself. */
+static bool is_failing_back(const struct gtm_facts *facts, size_t pool, size_t endpoint)
+{
+    const struct policy_recovery *r = &facts->recovery[(facts->base[pool] + endpoint) * 2];
+    bool returns = false;
+    for (int family = 0; family < GTM_FAMILY_COUNT; family++, r++) {
+        if (r->impairment)
+            return false;
+        returns |= r->shifted || r->state == POLICY_RECOVERY_PENALISED ||
+                   r->state == POLICY_RECOVERY_HELD || r->state == POLICY_RECOVERY_RAMPING;
+    }
+    return returns && gtm_facts_endpoint_health(facts, pool, endpoint) == GTM_HEALTH_UP &&
+           !gtm_facts_order_over(facts, pool, endpoint);
+}
+
+/* Looks in all regions, because the others must take the drilled region's users. */
+static void check_failbacks(struct drills__run *run, const struct gtm_facts *facts)
+{
+    for (size_t p = 0; p < facts->intent->pools_count; p++) {
+        const struct gtm_pool *pool = &facts->intent->pools[p];
+        for (size_t e = 0; e < pool->endpoints_count; e++) {
+            if (!is_failing_back(facts, p, e))
+                continue;
+            drills__check(run, "failback", DRILLS_SETTLING,
+                          "%s/%s has recovered, but does not have all its users back yet: gtmctl "
+                          "pool show %s",
+                          pool->name, pool->endpoints[e].name, pool->name);
+            return;
+        }
+    }
+    if (facts->practised.coming_home)
+        drills__check(run, "failback", DRILLS_SETTLING,
+                      "the users of the last drill are still returning");
+}
+
 static void precheck(struct drills__run *run, struct gtm_json *data)
 {
     const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
@@ -96,6 +131,8 @@ static void precheck(struct drills__run *run, struct gtm_json *data)
         drills__check(run, "operations", DRILLS_OK, "no other operation runs");
     if (!gtm_drill_moves(run->conf.level))
         return;
+    if (!run->drill.checks[POLICY_CHECK_NOT_OK]) /* no failback changes the refusals above */
+        check_failbacks(run, facts);
     if (gtm_practice_unwell(run->opts->operations, NULL, false, why))
         drills__check(run, "health", DRILLS_WAITS, "%s", why);
     else

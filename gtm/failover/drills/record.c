@@ -3,6 +3,7 @@
  * The record of a run, which becomes its report. Its members: deploy/openapi.yaml.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/num.h"
 #include "gtm/base/str.h"
 #include "gtm/failover/drills/drills_int.h"
 #include "gtm/model/schema/schema_forms.h"
@@ -70,9 +71,11 @@ void drills__record_read(struct drills__run *run)
                          ? gtm_json_str(run->record, "plan", "")
                          : NULL;
     run->conf.region = run->op.from;
+    gtm_drill_set_level(&run->conf, run->op.with);
     run->conf.duration_ms = (uint64_t)gtm_json_i64(run->record, "duration_ms", 0);
     run->drill.level = run->conf.level;
     run->drill.duration_ms = run->conf.duration_ms;
+    run->drill.settled_ms = (uint64_t)gtm_max(drills__record_spent_ms(run->record, "settling"), 0);
     for (int i = GTM_DRILL_PASS; i < GTM_DRILL_OUTCOMES; i++)
         if (strcmp(outcome, gtm_drill_outcome_words[i]) == 0)
             policy_drill_stop(&run->drill, (enum gtm_drill_outcome)i,
@@ -100,6 +103,8 @@ void drills__record_step_time(struct drills__run *run)
     struct gtm_json *spent = gtm_json_get(run->record, "spent_ms");
     spent = spent ? spent : gtm_json_add_object(run->record, "spent_ms");
     gtm_json_add_i64(gtm_json_without(spent, step), step, (int64_t)run->step_ms);
+    if (run->drill.checks[POLICY_CHECK_SETTLING])
+        gtm_json_add_i64(gtm_json_without(spent, "settling"), "settling", (int64_t)run->step_ms);
 }
 
 /* --- what parts report --- */
@@ -124,9 +129,9 @@ static struct gtm_json *list_unless_full(struct drills__run *run, const char *ke
 void drills__check(struct drills__run *run, const char *name, enum drills__check_result found,
                    const char *fmt, ...)
 {
-    static const enum policy_check results[] = {POLICY_CHECK_OK, POLICY_CHECK_WAITS,
-                                                POLICY_CHECK_NOT_OK, POLICY_CHECK_NO_CAPACITY,
-                                                POLICY_CHECK_SCALING_UP};
+    static const enum policy_check results[] = {POLICY_CHECK_OK,         POLICY_CHECK_WAITS,
+                                                POLICY_CHECK_NOT_OK,     POLICY_CHECK_NO_CAPACITY,
+                                                POLICY_CHECK_SCALING_UP, POLICY_CHECK_SETTLING};
     char text[GTM_OPERATION_TEXT_BYTES];
     GTM_VSNPRINTF(text, sizeof(text), fmt);
     if (found != DRILLS_REPORTED)
@@ -134,8 +139,9 @@ void drills__check(struct drills__run *run, const char *name, enum drills__check
     struct gtm_json *line = gtm_json_append_object(list_unless_full(run, "checks", !found));
     gtm_json_add_str(line, "step", gtm_operation_step(&run->op));
     gtm_json_add_str(line, "name", name);
-    gtm_json_add_bool_if(line, "ok", found != DRILLS_WAITS && found != DRILLS_SCALING_UP,
-                         found == DRILLS_OK);
+    gtm_json_add_bool_if(
+        line, "ok", found != DRILLS_WAITS && found != DRILLS_SCALING_UP && found != DRILLS_SETTLING,
+        found == DRILLS_OK);
     gtm_json_add_str(line, "text", text);
 }
 
@@ -383,6 +389,8 @@ static char *state_after(struct drills__run *run, const struct drills__entry *en
         record_passes(run, state, end_ms);
         if (gtm_drill_moves(run->conf.level) && run->op.from[0])
             gtm_json_add_i64(gtm_json_without(regions, run->op.from), run->op.from, end_ms);
+    } else { /* `level: next` climbs only from a pass */
+        gtm_json_without(state, "turn_level");
     }
     return gtm_json_take(state);
 }

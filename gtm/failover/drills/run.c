@@ -52,6 +52,7 @@ static void rebuild_record(struct drills__run *run)
 {
     struct gtm_drill conf = {.name = run->op.to, .level = GTM_DRILL_DRAIN};
     gtm_drill_find(run->host->now->intent, run->op.to, &conf);
+    gtm_drill_set_level(&conf, run->op.with);
     gtm_json_free(run->record);
     drills__record_begin(run, &conf, 0);
     policy_drill_stop(&run->drill, GTM_DRILL_INCONCLUSIVE,

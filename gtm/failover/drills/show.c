@@ -19,13 +19,14 @@ static bool next_slot(const struct drills__entry *entry, int64_t after_ms, int64
 
 /* Returns why the slot would not run, or NULL. */
 static const char *held_why(const struct gtm_drills *drills, const struct drills__entry *entry,
-                            int64_t slot_ms, char why[GTM_OPERATION_TEXT_BYTES])
+                            const struct gtm_drill *run, int64_t slot_ms,
+                            char why[GTM_OPERATION_TEXT_BYTES])
 {
     if (entry->error.text[0])
         return entry->error.text;
     if (!slot_ms)
         return "its schedule never fires";
-    return drills__is_forbidden(drills->intent, &entry->conf, slot_ms, why) ? why : NULL;
+    return drills__is_forbidden(drills->intent, run, slot_ms, why) ? why : NULL;
 }
 
 static const char *or_null(const char *text)
@@ -50,7 +51,7 @@ static bool read_running(const struct gtm_drills *drills, struct gtm_operation *
 static struct gtm_json *item_of(const struct gtm_drills *drills, struct drills__entry *entry,
                                 const struct gtm_operation *running, struct gtm_json *runs)
 {
-    const struct gtm_drill *conf = &entry->conf;
+    const struct gtm_drill *conf = &entry->conf, next = drills__next_run(drills, entry, NULL, 0);
     struct gtm_json *item = gtm_json_object();
     char why[GTM_OPERATION_TEXT_BYTES];
     int64_t next_ms = 0;
@@ -59,18 +60,18 @@ static struct gtm_json *item_of(const struct gtm_drills *drills, struct drills__
     if (running && strcmp(running->to, conf->name) != 0)
         running = NULL;
     gtm_json_add_str(item, "name", conf->name);
-    gtm_json_add_str(item, "level", gtm_drill_level_words[conf->level]);
+    gtm_json_add_str(item, "level",
+                     conf->rotates ? GTM_DRILL_NEXT : gtm_drill_level_words[conf->level]);
+    gtm_json_add_str(item, "next_level", gtm_drill_level_words[next.level]);
     gtm_json_add_str(item, "plan", conf->plan ? conf->plan : GTM_DRILL_EVACUATE);
-    gtm_json_add_str(
-        item, "region",
-        or_null(conf->region[0] ? conf->region : drills__next_region(drills, entry, 0)));
-    gtm_json_add_str(item, "next_region", or_null(drills__next_region(drills, entry, 0)));
+    gtm_json_add_str(item, "region", or_null(conf->region[0] ? conf->region : next.region));
+    gtm_json_add_str(item, "next_region", or_null(next.region));
     gtm_json_add_str(item, "schedule", conf->schedule);
     gtm_json_add_str(item, "timezone", conf->timezone);
     gtm_json_add_i64(item, "duration_ms", (int64_t)conf->duration_ms);
     gtm_json_add_str(item, "calendar", conf->calendar);
     gtm_json_add_time(item, "next", next_ms);
-    gtm_json_add_str(item, "held_why", held_why(drills, entry, next_ms, why));
+    gtm_json_add_str(item, "held_why", held_why(drills, entry, &next, next_ms, why));
     gtm_json_add_bool(item, "overdue", is_overdue(drills, entry));
     gtm_json_add_time(item, "overdue_at", drills__overdue_ms(drills, entry));
     gtm_json_add_time(item, "last_pass", gtm_json_i64(entry->state.json, "passed_ms", 0));
@@ -128,13 +129,13 @@ struct gtm_json *gtm_drills_calendar(struct gtm_drills *drills, unsigned days)
         if (at_ms > now_ms + (int64_t)days * DAY_MS)
             break;
         struct drills__entry *entry = &drills->entries[first];
-        const char *held = held_why(drills, entry, at_ms, why);
-        int64_t until_ms = at_ms + drills__total_ms(drills->intent, &entry->conf);
+        const struct gtm_drill run = drills__next_run(drills, entry, NULL, next[first].ahead);
+        const char *held = held_why(drills, entry, &run, at_ms, why);
+        int64_t until_ms = at_ms + drills__total_ms(drills->intent, &run);
         struct gtm_json *item = gtm_json_append_object(list);
         gtm_json_add_str(item, "drill", entry->conf.name);
-        gtm_json_add_str(item, "level", gtm_drill_level_words[entry->conf.level]);
-        gtm_json_add_str(item, "region",
-                         or_null(drills__next_region(drills, entry, next[first].ahead)));
+        gtm_json_add_str(item, "level", gtm_drill_level_words[run.level]);
+        gtm_json_add_str(item, "region", or_null(run.region));
         gtm_json_add_time(item, "at", at_ms);
         gtm_json_add_time(item, "until", until_ms);
         next[first].ahead += at_ms >= busy_ms;

@@ -15,8 +15,7 @@
 #define TARGET_MS      2000u
 #define LOSS_TARGET_MS 60000u /* detection and a usual TTL */
 
-const char *const gtm_drill_level_words[GTM_DRILL_LEVELS] = {
-    "evaluate", "dry_run", "isolated", "restore", "drain", "switchover", "fault"};
+const char *const gtm_drill_level_words[GTM_DRILL_LEVELS] = {GTM_DRILL_LEVEL_WORDS};
 const char *const gtm_drill_outcome_words[GTM_DRILL_OUTCOMES] = {
     "", "PASS", "FAIL", "ABORTED", "INCONCLUSIVE", "PRECHECK_FAILED", "CAPACITY_FAILED"};
 
@@ -34,6 +33,15 @@ static double ratio_of(const struct gtm_json *item, const char *key, double fall
                 : gtm_json_num(item, key, fallback);
 }
 
+void gtm_drill_set_level(struct gtm_drill *drill, const char *word)
+{
+    for (int level = 0; level < GTM_DRILL_LEVELS; level++)
+        if (strcmp(word, gtm_drill_level_words[level]) == 0)
+            drill->level = (enum gtm_drill_level)level;
+    drill->target_ms = duration_of(drill->item, "target",
+                                   drill->level == GTM_DRILL_FAULT ? LOSS_TARGET_MS : TARGET_MS);
+}
+
 void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item,
                     struct gtm_drill *ret)
 {
@@ -49,18 +57,15 @@ void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item
                               .schedule = gtm_json_str(item, "schedule", ""),
                               .timezone = gtm_json_str(item, "timezone", "UTC"),
                               .calendar = gtm_json_str(item, "calendar", NULL),
+                              .rotates = gtm_json_is(item, "level", GTM_DRILL_NEXT),
                               .level = GTM_DRILL_DRAIN,
                               .duration_ms = duration_of(item, "duration", DURATION_MS),
                               .overdue_lowers = gtm_json_is(item, "when_overdue", "approve"),
                               .with = gtm_json_get(item, "with"),
                               .abort = gtm_json_get(item, "abort")};
-    for (int level = 0; level < GTM_DRILL_LEVELS; level++)
-        if (gtm_json_is(item, "level", gtm_drill_level_words[level]))
-            ret->level = (enum gtm_drill_level)level;
+    gtm_drill_set_level(ret, gtm_json_str(item, "level", ""));
     ret->max_remaining = ratio_of(item, "max_remaining", MAX_REMAINING);
     ret->errors = ratio_of(item, "errors", 0);
-    ret->target_ms =
-        duration_of(item, "target", ret->level == GTM_DRILL_FAULT ? LOSS_TARGET_MS : TARGET_MS);
 }
 
 bool gtm_drill_find(const struct gtm_intent *intent, const char *name, struct gtm_drill *ret)

@@ -98,7 +98,12 @@ void gtm_check_drill(struct gtm_parse *p, const struct gtm_yaml_node *node, void
     if (!plan && region && strcmp(region->text, GTM_DRILL_NEXT) != 0)
         gtm_schema_add_ref(p, GTM_REF_REGION, region, false, NULL);
     const struct gtm_yaml_node *group = gtm_yaml_get(gtm_yaml_get(node, "with"), "group");
+    bool rotates = is(node, "level", GTM_DRILL_NEXT);
     check_restore(p, node, name);
+    if (plan && rotates) /* at level fault, a runbook's hooks really break the region */
+        gtm_parse_key_error(
+            p, plan, "drill '%s': level next runs no runbook: name one level, or leave 'plan' out",
+            name);
     if (gtm_yaml_get(node, "errors") && (plan || !is(node, "level", "fault")))
         gtm_parse_key_error(p, gtm_yaml_get(node, "errors"),
                             "drill '%s': 'errors' needs level: fault, and no plan", name);
@@ -112,7 +117,7 @@ void gtm_check_drill(struct gtm_parse *p, const struct gtm_yaml_node *node, void
     if (!gtm_cron_parse(schedule->text, &cron, NULL) && !gtm_cron_ever_fires(&cron))
         gtm_parse_late_error_at(p, gtm_place_of(schedule),
                                 "drill '%s': no year has the day of '%s'", name, schedule->text);
-    if (gtm_yaml_get(node, "groups") && !is(node, "level", "switchover"))
+    if (gtm_yaml_get(node, "groups") && !is(node, "level", "switchover") && !rotates)
         gtm_parse_late_error_at(
             p, gtm_place_of(gtm_yaml_get(node, "groups")),
             "drill '%s': only level switchover moves groups: set that, or leave 'groups' out",

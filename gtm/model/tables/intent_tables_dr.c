@@ -12,6 +12,8 @@ static const struct gtm_field text_item = {.type = GTM_T_STRING};
 
 /* --- drills, calendars --- */
 
+static const char *const level_words[GTM_DRILL_LEVELS + 1] = {GTM_DRILL_LEVEL_WORDS,
+                                                              GTM_DRILL_NEXT};
 static const char *const overdue_words[] = {"alert", "approve"};
 static const char *const bound_keys[] = {"above", "below", NULL};
 static const struct gtm_field abort_fields[] = {
@@ -62,7 +64,8 @@ static const struct gtm_field drill_fields[] = {
      .type = GTM_T_MAP,
      .item = &text_item,
      .max = 32},
-    ENUM("level", 0, gtm_drill_level_words, "drain", "how much the drill really does"),
+    ENUM("level", 0, level_words, "drain",
+         "how much the drill really does; next: drain, fault and switchover in turn"),
     FORM("schedule", GTM_F_REQUIRED, gtm_form_cron, "when the drill runs, as five cron fields"),
     {.key = "timezone",
      .doc = "the time zone of the schedule",
@@ -94,7 +97,8 @@ static const struct gtm_field drill_fields[] = {
            "levels isolated and restore: the limits of the drill's database copy"),
     OBJECT("backups", 0, backups_table, "level restore: what the backups must achieve"),
     LIST("groups", 0, group_item, 1, 1000,
-         "level switchover: move only these database clusters; default: all whose primary is in "
+         "levels switchover and next: move only these database clusters; default: all whose "
+         "primary is in "
          "the region"),
     REF("calendar", 0, GTM_REF_CALENDAR, "the calendar that says when the drill must not run"),
     LIST("abort", 0, abort_item, 0, 32, "the conditions that end the drill early"),

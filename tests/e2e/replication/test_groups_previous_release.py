@@ -95,6 +95,14 @@ def apply_through(group, node, address):
     settle(group.world.nodes, lambda one: one.answers("added.example.com"), [address])
 
 
+def refuses_what_is_new(group, node):
+    for more, lack in (("drills: [{name: weekly, level: next, with: {region: next}, schedule: '0 0 29 2 *'}]", "lacks the level next"),
+                       ("fleets: [{name: www, pool: www, types: [{name: pod}]}]", "needs 'units'")):
+        (group.world.files / "new.yaml").write_text(f"{group.intent(APPROVE)}{more}\n")
+        refused = node.ctl("apply", "-f", str(group.world.files / "new.yaml"), "--yes")
+        assert refused.code and f"which {lack}" in " ".join(refused.err.split()), refused.err
+
+
 def features_seen_by(node):
     return {listed["name"]: set(listed["features"]) for listed in node.get("/nodes").items}
 
@@ -115,6 +123,7 @@ def test_a_cluster_with_a_database_is_upgraded_in_service(previous):
             upgrade_node(group, first)
             apply_through(group, first, "192.0.2.1")
             apply_through(group, last, "192.0.2.2")
+            refuses_what_is_new(group, first)
             upgrade_node(group, second)
             upgrade_agent(group, eu)
 

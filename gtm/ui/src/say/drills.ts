@@ -84,6 +84,7 @@ export function doesOf({level, plan, region}: Drill): string {
     drain: `drain ${place}`,
     switchover: `move users and primaries out of ${place}`,
     fault: `simulate a failure of ${place}`,
+    next: `drain ${place}, then simulate its failure, then move its primaries`,
     isolated: 'start and check an isolated copy',
     restore: 'restore the newest backup to a random moment',
   };

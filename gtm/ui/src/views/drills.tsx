@@ -82,7 +82,7 @@ function Last({drill: {runs, running, step}}: {drill: Drill}): JSX.Element {
 }
 
 function Next({
-  drill: {next, next_region: place, region, held_why: held, overdue, last_pass: passed},
+  drill: {next, next_region: place, next_level: nextLevel, level, region, held_why: held, overdue, last_pass: passed},
 }: {
   drill: Drill;
 }): JSX.Element {
@@ -96,6 +96,7 @@ function Next({
       ) : null}
       {held ? <Sym state="held" label="on hold" /> : null} {next ? <When time={next} /> : null}
       {region === 'next' && place ? <Prose text={`, ${place}`} /> : null}
+      {level === 'next' && nextLevel ? `, level ${nextLevel}` : null}
       {held ? <Prose text={`${next ? ': ' : ''}${held}`} /> : null}
     </span>
   );

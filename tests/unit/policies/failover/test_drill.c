@@ -121,6 +121,8 @@ static void what_is_not_known_in_time_is_not_green(void **state)
          GTM_DRILL_PRECHECK_FAILED},
         {POLICY_DRILL_PRECHECK, GTM_STEP_DONE, POLICY_CHECK_SCALING_UP, 899999,
          GTM_DRILL_CAPACITY_FAILED},
+        {POLICY_DRILL_PRECHECK, GTM_STEP_DONE, POLICY_CHECK_SETTLING, 899999,
+         GTM_DRILL_PRECHECK_FAILED},
         {POLICY_DRILL_BASELINE, GTM_STEP_WAIT, POLICY_CHECK_OK, 60000, GTM_DRILL_INCONCLUSIVE},
         {POLICY_DRILL_VERIFY, GTM_STEP_DONE, POLICY_CHECK_WAITS, 59999, GTM_DRILL_FAIL},
         {POLICY_DRILL_VERIFY, GTM_STEP_DONE, POLICY_CHECK_NOT_OK, 0, GTM_DRILL_FAIL}};
@@ -133,6 +135,22 @@ static void what_is_not_known_in_time_is_not_green(void **state)
         assert_string_equal(turn(cases[i].waits_ms + 1, cases[i].parts, cases[i].check), "report");
         assert_rest("end", cases[i].outcome);
     }
+}
+
+static void other_checks_count_once_the_state_has_settled(void **state)
+{
+    (void)state;
+    begin(GTM_DRILL_DRAIN);
+    policy_drill_begin_turn(&drill, POLICY_DRILL_PRECHECK, 100000, 100000);
+    policy_drill_add_check(&drill, POLICY_CHECK_NOT_OK, "no endpoint serves");
+    policy_drill_add_check(&drill, POLICY_CHECK_SETTLING, "it is held");
+    gtm_operation_advance(&op, &(struct gtm_operation_turn){&policy_drill_machine, &drill, 1, 0},
+                          &next);
+    assert_int_equal(drill.outcome, GTM_DRILL_OPEN);
+    assert_string_equal(next.why, "it is held");
+    drill.settled_ms = 100000;
+    assert_string_equal(turn(119999, GTM_STEP_DONE, POLICY_CHECK_WAITS), "precheck");
+    assert_string_equal(turn(120000, GTM_STEP_DONE, POLICY_CHECK_WAITS), "report");
 }
 
 static void found_hours_later_it_moves_nobody(void **state)
@@ -248,6 +266,7 @@ int main(void)
         cmocka_unit_test(a_calm_day),
         cmocka_unit_test(stopped_at_every_step_it_takes_the_way_back),
         cmocka_unit_test(what_is_not_known_in_time_is_not_green),
+        cmocka_unit_test(other_checks_count_once_the_state_has_settled),
         cmocka_unit_test(found_hours_later_it_moves_nobody),
         cmocka_unit_test(the_time_of_day_shortens_no_step_but_ends_a_run_outside_its_window),
         cmocka_unit_test(a_way_back_that_is_stuck_is_parked_and_never_called_done),
