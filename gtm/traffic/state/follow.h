@@ -37,6 +37,11 @@ enum gtm_own_checks {
     GTM_OWN_ALL    /* everything: there is no store */
 };
 void gtm_state_own_checks(struct gtm_state *state, enum gtm_own_checks may);
+/* A node that was offline, frozen or cut off from all other regions has seen healthy targets fail.
+ * Those failures are stale until the targets have had the time to pass again: they give no vote,
+ * and after the first two causes they remove no further address. Call it at least every second,
+ * before gtm_state_own_checks. `isolated`: etcd is away. `offline`: its own network seems down. */
+void gtm_state_review_stale(struct gtm_state *state, bool isolated, bool offline);
 
 /* Do vantages that know that this node sees the target down see it otherwise? */
 typedef bool gtm_state_answered_fn(void *ctx, size_t pool, size_t endpoint, unsigned monitor,

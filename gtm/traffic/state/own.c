@@ -38,6 +38,7 @@ void gtm_state__own_heard(struct gtm_state *state, struct gtm_slot *slot, enum g
     own->down += slot->health == GTM_HEALTH_DOWN;
     own->down -= old == GTM_HEALTH_DOWN;
     own->due = true;
+    slot->stale_until_ms = slot->offline_until_ms = 0;
     if (state->opts.observed)
         state->opts.observed(state->opts.ctx, slot->pool);
 }
@@ -161,6 +162,7 @@ static void weigh(struct gtm_state *state, size_t pool, size_t endpoint, enum gt
     bool may = state->follow->own_checks == GTM_OWN_ALL ||
                (state->follow->own_checks == GTM_OWN_KEEP && address->local) ||
                (state->follow->own_checks != GTM_OWN_NOTHING && address->wait.alone);
+    may &= address->local || !gtm_state__failed_offline(now, address);
     bool last = down && may && last_one(now, pool, endpoint, family);
     bool out = down && may && !last;
     /* What their own panic holds: answers with others that are well go without it, as ever. */

@@ -55,6 +55,8 @@ struct gtm_slot {
     uint32_t before;  /* in the state in force, whose evidence comes with the commit: index + 1 */
     bool other_role;  /* it is down because the database reports the other role */
     uint64_t failed_at_check; /* the number of the check since which it does not; 0 = it does */
+    /* stale.c's. Until then its failure gives no vote; and removes nothing. Monotonic, 0 = over */
+    uint64_t stale_until_ms, offline_until_ms;
 };
 
 /* One address of one endpoint. */
@@ -247,6 +249,8 @@ struct gtm_follow {
     struct gtm_timer *hosts_timer; /* runs while host-only endpoints drain gradually */
     uint64_t alone_ms;             /* gtm_state_alone's last look; monotonic */
     size_t path_at;                /* the slot at which gtm_state__look_at_paths goes on */
+    uint64_t reviewed_ms;          /* gtm_state_review_stale's last call; monotonic */
+    bool any_stale;
 };
 
 /* --- live.c, next.c --- */
@@ -536,6 +540,11 @@ void gtm_state__put_health(struct gtm_state *state, size_t pool, size_t endpoint
 
 /* Sheds and tiers as the verdicts have them, instead of this node's own split. */
 void gtm_state__follow_again(struct gtm_state *state);
+
+/* --- stale.c --- */
+
+/* Does a failure of the address stem from a time in which this node was offline or frozen? */
+bool gtm_state__failed_offline(const struct gtm_state_next *now, const struct gtm_address *address);
 
 /* --- own.c --- */
 

@@ -220,19 +220,20 @@ struct gtm_obs_slot *gtm_state_observations(const struct gtm_state *state, size_
     struct gtm_obs_slot *list = end > first ? gtm_calloc(end - first, sizeof(*list)) : NULL;
     for (size_t i = first; list && i < end; i++) {
         const struct gtm_slot *slot = &now->slots[i];
-        bool down = slot->health == GTM_HEALTH_DOWN;
+        enum gtm_health health = slot->stale_until_ms ? GTM_HEALTH_UNKNOWN : slot->health;
+        bool down = health == GTM_HEALTH_DOWN;
         list[(*ret_count)++] = (struct gtm_obs_slot){
             .endpoint = now->facts->intent->pools[pool].endpoints[slot->endpoint].name,
             .monitor = now->facts->intent->monitors[slot->monitor].name,
             .family = slot->family,
-            .health = (uint8_t)slot->health,
+            .health = (uint8_t)health,
             .content = down && slot->content,
             .pretended = slot->pretended,
             .struggle = gtm_state__told_struggle(slot),
             .since_ms = down ? slot->since_ms : 0,
             .result = down ? health_result_word((enum health_result)slot->result) : "",
             .evidence = down && slot->evidence ? slot->evidence : ""};
-        *ret_known += slot->health != GTM_HEALTH_UNKNOWN;
+        *ret_known += health != GTM_HEALTH_UNKNOWN;
     }
     return list;
 }

@@ -320,6 +320,10 @@ void gtm_follower_own_checks(struct gtm_follower *f, const struct gtm_follower_o
 {
     bool asked = own->isolated || own->rejoins || f->alone;
     f->why = asked ? forbids(f, own) : "";
+    gtm_state_review_stale(f->opts.state, own->isolated,
+                           own->have_canaries
+                               ? !own->canaries_fit
+                               : own->isolated && !gtm_state_sees_any_up(f->opts.state));
     gtm_state_set_isolated(f->opts.state,
                            own->isolated && (!own->have_canaries || own->canaries_fit));
     gtm_state_own_checks(f->opts.state, f->why[0]       ? GTM_OWN_NOTHING

@@ -211,6 +211,121 @@ static void orders_are_no_matter_of_health(void **state)
     assert_false(cluster_serves(w, 0, "a", "a2"));
 }
 
+/* --- a node whose own network has failed --- */
+
+#define SILENT GTM_HEALTH_DOWN, HEALTH_RESULT_TIMEOUT
+
+static const char *const far_from_n0[] = {A2, A3, "b/b1/m/4"}, *const near_n0[] = {A1, "b/b2/m/4"};
+
+static void review_for(struct cluster *w, size_t node, unsigned seconds,
+                       struct gtm_follower_own own)
+{
+    own.allowed = true;
+    for (unsigned i = 0; i < seconds; i++) {
+        cluster_pass(w, 1000);
+        gtm_verdicts_alone(w->nodes[node].verdicts, !own.isolated);
+        gtm_follower_own_checks(w->nodes[node].follower, &own);
+        cluster_settle(w);
+    }
+}
+
+static void miss_other_regions(struct cluster *w)
+{
+    for (size_t i = 0; i < sizeof(far_from_n0) / sizeof(*far_from_n0); i++)
+        cluster_see(w, 0, far_from_n0[i], SILENT);
+    cluster_settle(w);
+}
+
+/* Its own region's servers pass first, which once made it believe the old failures. */
+static void a_node_that_was_offline_removes_nothing_at_once(void **state)
+{
+    struct cluster *w = *state;
+    const struct gtm_follower_own isolated = {.isolated = true};
+    cluster_lead(w, 1);
+    miss_other_regions(w);
+    for (size_t i = 0; i < sizeof(near_n0) / sizeof(*near_n0); i++)
+        cluster_see(w, 0, near_n0[i], SILENT);
+    cluster_settle(w);
+    review_for(w, 0, 25, isolated);
+    cluster_see(w, 0, A1, UP);
+    cluster_settle(w);
+    review_for(w, 0, 3, isolated);
+    assert_true(cluster_serves(w, 0, "a", "a2") && cluster_serves(w, 0, "a", "a3"));
+    cluster_see(w, 0, A2, UP);
+    cluster_settle(w);
+    review_for(w, 0, 3, isolated); /* a3 has really died meanwhile */
+    assert_true(cluster_serves(w, 0, "a", "a2"));
+    assert_false(cluster_serves(w, 0, "a", "a3"));
+}
+
+/* n0 is back, and sees a3 down. One more vote would make a quorum. */
+static void assert_the_vote_waits(struct cluster *w, struct gtm_follower_own own)
+{
+    gtm_observer_session(w->nodes[0].observer, 7);
+    cluster_see(w, 1, A3, SILENT);
+    cluster_settle(w);
+    review_for(w, 0, 3, own);
+    assert_int_equal(cluster_health(w, 2, "a", "a3"), GTM_HEALTH_UP);
+    review_for(w, 0, 3, own);
+    assert_int_equal(cluster_health(w, 2, "a", "a3"), GTM_HEALTH_DOWN);
+}
+
+static void cut_off_and_return(struct cluster *w, size_t leader)
+{
+    cluster_lead(w, leader);
+    gtm_observer_session(w->nodes[0].observer, 0);
+    miss_other_regions(w);
+    review_for(w, 0, 25, (struct gtm_follower_own){.isolated = true});
+    assert_false(cluster_serves(w, 0, "a", "a3")); /* for all it knows, they are lost */
+    assert_the_vote_waits(w, (struct gtm_follower_own){.rejoins = true});
+}
+
+static void a_node_that_was_cut_off_checks_again_before_it_votes(void **state)
+{
+    cut_off_and_return(*state, 1);
+}
+
+static void a_leader_that_was_cut_off_does_too(void **state)
+{
+    cut_off_and_return(*state, 0);
+}
+
+static void a_node_whose_connectivity_checks_failed_does_too(void **state)
+{
+    struct cluster *w = *state;
+    cluster_lead(w, 1);
+    cluster_see(w, 0, A3, SILENT);
+    cluster_settle(w);
+    review_for(w, 0, 25, (struct gtm_follower_own){.have_canaries = true});
+    assert_the_vote_waits(w,
+                          (struct gtm_follower_own){.have_canaries = true, .canaries_fit = true});
+}
+
+static void a_node_that_was_frozen_does_too(void **state)
+{
+    struct cluster *w = *state;
+    cluster_lead(w, 1);
+    cluster_see(w, 0, A3, REFUSED);
+    cluster_settle(w);
+    review_for(w, 0, 1, (struct gtm_follower_own){});
+    cluster_pass(w, 25000);
+    review_for(w, 0, 1, (struct gtm_follower_own){.isolated = true});
+    assert_true(cluster_serves(w, 0, "a", "a3"));
+    assert_the_vote_waits(w, (struct gtm_follower_own){.rejoins = true});
+}
+
+static void the_loss_of_one_region_and_of_etcd_delays_no_vote(void **state)
+{
+    struct cluster *w = *state;
+    cluster_lead(w, 1);
+    cluster_see(w, 0, A3, SILENT);
+    cluster_settle(w);
+    review_for(w, 0, 3, (struct gtm_follower_own){.isolated = true});
+    cluster_see(w, 1, A3, SILENT);
+    cluster_settle(w);
+    assert_int_equal(cluster_health(w, 2, "a", "a3"), GTM_HEALTH_DOWN);
+}
+
 int main(void)
 {
     gtm_log_set_sink(test_drop_line, NULL);
@@ -225,6 +340,16 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_start_makes_no_panic_of_old_failures, setup, teardown),
         cmocka_unit_test_setup_teardown(orders_are_no_matter_of_health, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_node_that_was_offline_removes_nothing_at_once, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_node_that_was_cut_off_checks_again_before_it_votes, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_leader_that_was_cut_off_does_too, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_node_whose_connectivity_checks_failed_does_too, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_node_that_was_frozen_does_too, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_loss_of_one_region_and_of_etcd_delays_no_vote, setup,
+                                        teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
