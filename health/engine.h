@@ -211,4 +211,12 @@ void health__histogram_add(struct health_histogram *histogram, uint64_t us);
 /* set.c: its specs, which are the caller's from now on. */
 struct health_spec **health__set_take(struct health_set *set, size_t *ret_count);
 
+/* Nothing changes while all checks pass, or while a dead target fails in the same way. */
+static inline bool health__history_is_news(const struct health_history *before,
+                                           const struct health_history *after)
+{
+    return before->dead != after->dead || before->failed != after->failed ||
+           (after->failed && !after->dead);
+}
+
 #endif

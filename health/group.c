@@ -117,7 +117,7 @@ static void align_history(struct health_engine *engine, struct health_group *gro
     for (const struct health_member *m = best->sibling; m; m = m->sibling)
         if (history_rank(m) < history_rank(best))
             best = m;
-    bool tell = group->history.failed || best->item->pub.history.failed;
+    bool tell = health__history_is_news(&group->history, &best->item->pub.history);
     pthread_mutex_lock(&engine->lock);
     group->history = best->item->pub.history;
     if (tell)

@@ -13,13 +13,18 @@ static uint32_t latest(uint32_t bits, unsigned checks)
 
 void health_history_add(struct health_history *h, enum health_sample sample)
 {
-    if (h->dead && sample == HEALTH_SAMPLE_FAILED)
+    if (h->dead && sample == HEALTH_SAMPLE_FAILED) {
+        h->failed = 1;
         return;
+    }
+    h->failed *= !h->dead;
     h->failed = latest(h->failed << 1 | (sample != HEALTH_SAMPLE_PASSED), HEALTH_HISTORY_CHECKS);
     h->late = latest(h->late << 1 | (sample == HEALTH_SAMPLE_LATE), HEALTH_HISTORY_CHECKS);
     h->dead = sample == HEALTH_SAMPLE_UNREACHED || !latest(~h->failed | h->late, DEAD_CHECKS);
-    if (h->dead)
-        h->failed = h->late = 0;
+    if (h->dead) { /* one failure is left to say that it takes connections */
+        h->failed = sample != HEALTH_SAMPLE_UNREACHED;
+        h->late = 0;
+    }
 }
 
 unsigned health_history_failures(const struct health_history *h, unsigned checks)

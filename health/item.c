@@ -83,11 +83,11 @@ static void tell_members(struct health_item *item,
 
 static void remember(struct health_item *item, enum health_sample sample)
 {
-    uint32_t before = item->pub.history.failed;
+    const struct health_history before = item->pub.history;
     pthread_mutex_lock(&item->engine->lock);
     health_history_add(&item->pub.history, sample);
     pthread_mutex_unlock(&item->engine->lock);
-    if (before || item->pub.history.failed)
+    if (health__history_is_news(&before, &item->pub.history))
         tell_members(item, item->engine->opts.on_history);
 }
 

@@ -10,6 +10,7 @@
 #define NEEDED_MS    120000u
 #define RECOVERY_MS  8000u
 #define RETURN_STEP  0.1
+#define TRIAL_STEP   0.1 /* of all requests, so many good ones are risked on an idle region */
 
 /* The other regions that serve. */
 struct others {
@@ -44,8 +45,8 @@ static struct others survey(const struct policy_autoshift *shifts,
         p.best = fmin(p.best, failing);
         p.worst =
             fmax(p.worst, s->now == POLICY_IMPAIRED_OVERLOAD ? 0 : s->failing * (1 - r->shed));
-        p.idle &=
-            r->requests_per_s >= 0 && r->requests_per_s < 0.05 * own_requests_per_s(&shifts[but]);
+        p.idle &= r->requests_per_s >= 0 &&
+                  r->requests_per_s < TRIAL_STEP / 5 * own_requests_per_s(&shifts[but]);
         p.gained += s->now || r->requests_per_s < 0 || !shifts[but].learned_s
                         ? INFINITY
                         : r->requests_per_s - s->usual_requests_per_s;
@@ -86,6 +87,9 @@ static void leave(struct policy_autoshift *s, const struct policy_region_signs *
         step = fmin(step, staying * p->headroom / r->requests_per_s);
     if (r->requests_per_s > 0 && !t->rebalanced)
         step = fmin(step, fmax(staying * p->least / r->requests_per_s, 0.06 + s->failing));
+    /* A standby's figures say nothing until some users have arrived. */
+    if (p->idle && s->now != POLICY_IMPAIRED_OVERLOAD)
+        step = fmin(step, TRIAL_STEP / fmax(1 - s->failing, TRIAL_STEP) - s->shifted);
     double shifted = fmin(1 - staying + step, fmin(POLICY_SHIFT_MAX, 1 - s->needed));
     if (shifted < s->shifted + 0.01 || r->blocked || now_ms < s->stays_until_ms)
         return;
@@ -128,10 +132,12 @@ static void steer_impaired(struct policy_autoshift *s, const struct policy_regio
     uint64_t now_ms = t->now_ms;
     bool errors = s->now == POLICY_IMPAIRED_ERRORS;
     bool shared = errors && p->best >= s->failing / 3;
-    /* Regions recover from a shared fault, such as a database's failover, one by one. */
+    /* Regions recover from a shared fault, such as a database's failover, one by one. A shift
+     * that takes longer to show than the last one takes to recover would only do harm. */
+    uint64_t recovered_ms = now_ms + (t->lag_ms > RECOVERY_MS ? t->lag_ms : RECOVERY_MS);
     if (shared && s->shifted == 0 && p->best >= POLICY_ERRORS_MIN &&
-        s->stays_until_ms < now_ms + RECOVERY_MS && !s->followed)
-        s->stays_until_ms = now_ms + RECOVERY_MS;
+        s->stays_until_ms < recovered_ms && !s->followed)
+        s->stays_until_ms = recovered_ms;
     if (s->now == POLICY_IMPAIRED_UNREACHED) {
         steer_unreached(s, r, p, t);
     } else if (p->headroom > 0) {
@@ -185,11 +191,11 @@ static bool errors_follow(const struct policy_autoshift *s, const struct policy_
 static bool users_vanish(const struct policy_autoshift *s, const struct policy_region_signs *r,
                          const struct others *p, const struct policy_autoshift_times *t)
 {
-    double left = own_requests_per_s(s) - r->requests_per_s;
+    double left = fmax(own_requests_per_s(s), s->left_requests_per_s) - r->requests_per_s;
     uint64_t away_ms = t->now_ms - s->left_ms;
-    return s->cause == POLICY_IMPAIRED_ERRORS && s->shifted > 0.3 && r->serving > 0 &&
+    return s->cause == POLICY_IMPAIRED_ERRORS && s->shifted > 0 && r->serving > 0 &&
            r->requests_per_s >= 0 && away_ms > t->lag_ms + 2 * POLICY_CONFIRM_MS && p->idle &&
-           left > 0.3 * own_requests_per_s(s) && left >= 2;
+           left > s->shifted / 2 * own_requests_per_s(s) && left >= 2;
 }
 
 /* Requests that fail anywhere must not be passed from one region to the next. The first time,

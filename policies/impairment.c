@@ -19,6 +19,7 @@
 #define SLOWER_MS     500.0
 #define PATIENCE_MS   5000.0   /* a request that takes so much longer counts as failed */
 #define ALARM_MS      15000u   /* an alarm outlasts its evidence by this */
+#define FADE_MS       30000u   /* of the errors of an overload */
 #define NEW_USUAL_MS  1800000u /* what lasts so long is usual */
 
 const char *policy_impairment_text(enum policy_impairment impairment)
@@ -141,7 +142,7 @@ static bool is_unreached(struct policy_autoshift *s, const struct policy_region_
  * overloaded. */
 static enum policy_impairment diagnose(struct policy_autoshift *s,
                                        const struct policy_region_signs *r, double best_ms,
-                                       bool others_affected)
+                                       bool others_affected, uint64_t now_ms)
 {
     double errors = believed_errors(s, r), slow = slow_share(s, r, best_ms);
     double checks = r->errors >= 0 && others_affected ? 0 : r->failed_checks;
@@ -149,9 +150,15 @@ static enum policy_impairment diagnose(struct policy_autoshift *s,
     s->slow = errors <= 0 && slow > checks;
     if (r->utilisation >= FULL) {
         s->failing = r->errors >= 0 ? errors : checks;
+        s->full_ms = now_ms;
+        s->full_errors = r->errors;
         return POLICY_IMPAIRED_OVERLOAD;
     }
-    if (s->failing < POLICY_ERRORS_MIN)
+    /* Averages show the errors of an overload while they fade. Moving all users for those would
+     * overload the next region. */
+    if (s->failing < POLICY_ERRORS_MIN ||
+        (s->cause == POLICY_IMPAIRED_OVERLOAD && now_ms - s->full_ms < FADE_MS && errors > 0 &&
+         r->utilisation >= 0 && r->utilisation <= 0.8 && r->errors < 0.9 * s->full_errors))
         return POLICY_UNIMPAIRED;
     if (r->utilisation >= 0) /* the errors of an overload show for longer than it lasts */
         return s->cause == POLICY_IMPAIRED_OVERLOAD && (r->utilisation > 0.8 || errors <= 0)
@@ -301,7 +308,7 @@ void policy_impairment_step(struct policy_autoshift *shifts,
             s->now = POLICY_IMPAIRED_UNREACHED;
             s->failing = 1;
         } else {
-            s->now = diagnose(s, r, best_ms, affected > is_affected(s, r));
+            s->now = diagnose(s, r, best_ms, affected > is_affected(s, r), t->now_ms);
         }
         follow_requests(s, r, at_home, t);
         remember(s, r, t->now_ms);
@@ -318,19 +325,36 @@ double policy_region_headroom(const struct policy_region_signs *r)
                : -1;
 }
 
+/* Checks that keep failing count although the figures are good: their server is about to leave. */
+static bool is_suffering(const struct policy_autoshift *s, const struct policy_region_signs *r)
+{
+    return r->serving > 0 && (s->now || (r->failed_checks > 0 && r->checks_fail_now));
+}
+
+bool policy_region_is_overloaded(const struct policy_autoshift *s,
+                                 const struct policy_region_signs *r)
+{
+    return is_suffering(s, r) &&
+           (r->utilisation < 0 || (r->utilisation >= FULL && s->failing > 0) ||
+            r->failed_checks >= 0.5);
+}
+
 /* One region that fails alone may leave, unless the figures show that the others cannot carry it.
- * Without figures, all are taken to be half full. */
+ * Without figures, all are taken to be half full, and to be sized for the loss of one region. */
 enum policy_headroom policy_pool_headroom(const struct policy_autoshift *shifts,
                                           const struct policy_region_signs *regions, size_t count)
 {
-    double size = 0, serving = 0, load = 0, missing = 0;
+    double size = 0, serving = 0, load = 0, missing = 0, largest = 0;
+    bool blind = false;
     unsigned suffering = 0, affected = 0, doubtful = 0;
     for (size_t i = 0; i < count; i++) {
         const struct policy_region_signs *r = &regions[i];
         bool full = r->utilisation >= FULL &&
                     (r->serving > 0 || r->requests_per_s >= 1 || r->checks_fail_now);
-        bool suffers = r->serving > 0 && shifts[i].now;
+        bool suffers = is_suffering(&shifts[i], r);
         size += r->size;
+        largest = fmax(largest, r->size);
+        blind |= r->serving > 0 && r->utilisation < 0;
         serving += r->size * r->serving;
         load += r->size * (r->utilisation >= 0 ? r->utilisation : 0.5);
         missing += r->size * (full ? 1 : r->serving * (fmax(r->utilisation, 0) - POLICY_FILL));
@@ -343,7 +367,8 @@ enum policy_headroom policy_pool_headroom(const struct policy_autoshift *shifts,
     }
     if ((suffering > 0 && affected > 1) || missing > 0)
         return POLICY_HEADROOM_LACKING;
-    return (serving < size / 2 && serving < load) || (doubtful > 0 && affected > 0)
+    return (serving < size / 2 && serving < load) || (doubtful > 0 && affected > 0) ||
+                   (blind && size - serving > largest)
                ? POLICY_HEADROOM_DOUBTFUL
                : POLICY_HEADROOM_ENOUGH;
 }

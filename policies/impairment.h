@@ -74,6 +74,8 @@ struct policy_autoshift {
     uint64_t alarm_ms, clean_ms, impaired_ms, left_ms, returned_ms, needed_ms;
     uint64_t started_ms, reconfigured_ms, first_left_ms;
     double former_requests_per_s; /* the usual ones at reconfigured_ms */
+    uint64_t full_ms;             /* when it was last full */
+    double full_errors;           /* the errors then */
     uint64_t stays_until_ms;      /* because errors follow users */
     unsigned relapses, followed_s, contained;
     bool slow;               /* its errors are only inferred from its latency */
@@ -108,6 +110,9 @@ enum policy_headroom {
 };
 enum policy_headroom policy_pool_headroom(const struct policy_autoshift *shifts,
                                           const struct policy_region_signs *regions, size_t count);
+/* Does the region fail its users or checks, and may its load be the cause? */
+bool policy_region_is_overloaded(const struct policy_autoshift *shift,
+                                 const struct policy_region_signs *region);
 /* The requests a second that the region can take in addition. */
 double policy_region_headroom(const struct policy_region_signs *region);
 

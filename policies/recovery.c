@@ -268,7 +268,11 @@ const char *policy_recovery_say(const struct policy_recovery *r, const struct gt
                  policy_recovery_share(r, pool, now_ms) * 100 / GTM_SHARE_FULL);
         break;
     default:
-        if (r->shifted > 0)
+        if (r->shifted > 0 && r->kept && !r->impairment)
+            snprintf(out, POLICY_RECOVERY_TEXT,
+                     "fails checks, but keeps %u %% of its weight because the pool lacks headroom",
+                     (GTM_SHARE_FULL - r->shifted) / 10);
+        else if (r->shifted > 0)
             snprintf(out, POLICY_RECOVERY_TEXT,
                      "autoshift: %u %% of its region's users moved away; the region %s",
                      r->shifted / 10, policy_impairment_text(r->impairment));

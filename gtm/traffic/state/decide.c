@@ -15,6 +15,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define STRAGGLER_MS 10000u /* after a panic, an address that recovers so soon has not failed */
+
 /* Where results go: the state in force, or one that is being prepared (then quietly). */
 struct settling {
     struct gtm_state *state;
@@ -73,7 +75,9 @@ static void settle(const struct settling *s, size_t pool, size_t endpoint, enum 
         health = old; /* not decided: as before */
     facts->panic_held[at] = doubted;
     gtm_states_set_doubted(facts->states, pool, endpoint, family, doubted, s->touched);
-    if (address->held)
+    /* The servers of a panic recover one by one, which ends it for the last of them. */
+    if (address->held || (health == GTM_HEALTH_UP && address->believed_ms &&
+                          s->now_ms - address->believed_ms < STRAGGLER_MS))
         policy_recovery_forgive(&facts->recovery[at], s->now_ms);
     if (s->touched)
         gtm_state__recover(s->state, s->next, pool, endpoint, family, health);
@@ -142,6 +146,7 @@ static void decide_panic(const struct settling *s, size_t pool, enum gtm_family 
         if (held == first[e * 2].held)
             continue;
         first[e * 2].held = held;
+        first[e * 2].believed_ms = held ? 0 : s->now_ms;
         for (uint32_t n = first[e * 2].first; n; n = s->next->slots[n - 1].next)
             gtm_state__mark(s->state, n - 1);
         settle(s, pool, e, family, held ? "panic: not believed" : "the panic is over");

@@ -18,7 +18,7 @@ struct gtm_diversion gtm_diversion_of(const struct gtm_facts *facts, size_t pool
         if (p->endpoints[i / 2].region != region ||
             !gtm_states_serves(facts->states, pool, i / 2, (enum gtm_family)(i % 2)))
             continue;
-        shifted |= r->shifted > 0;
+        shifted |= r->shifted > 0 && (r->impairment || !r->kept); /* else see policies/needed.h */
         ramps |= r->state == POLICY_RECOVERY_RAMPING;
         if (r->impairment) {
             d.impairment = r->impairment;

@@ -434,7 +434,7 @@ static bool say_diverted(const struct gtm_facts *facts, size_t pool, size_t endp
         p->partial_failover &&
         gtm_states_get(facts->states, pool, endpoint, family).health == GTM_HEALTH_DEGRADED;
     if (r->state != POLICY_RECOVERY_SERVING ||
-        !(r->shifted || (!r->kept && (r->impairment || degraded))))
+        !(r->kept ? r->shifted && r->impairment : r->shifted || r->impairment || degraded))
         return false;
     struct gtm_diversion d = gtm_diversion_of(facts, pool, p->endpoints[endpoint].region);
     gtm_diversion_text(&d, out);

@@ -14,17 +14,16 @@
 #include <math.h>
 #include <stdio.h>
 
-#define NEEDED_MS 60000u  /* after headroom was last lacking, an address that struggles is kept */
-#define KEPT_MS   300000u /* and stays so: the overload may be over only because it serves */
-#define HURRY_MS  10000u  /* a hurried ramp takes so long */
-#define WATCH_MS  120000u
+#define HURRY_MS   10000u /* a hurried ramp takes so long */
+#define WATCH_MS   120000u
+#define TOGETHER_S 3
 
 /* --- which pools --- */
 
 struct reach {
     struct gtm_state_next *next;
     long first;
-    bool elsewhere;
+    bool elsewhere, standbys;
     uint64_t ttl_ms;
 };
 
@@ -37,6 +36,7 @@ static void note_pool(void *ctx, unsigned pool)
     if (!s)
         return;
     s->has_fallback |= reach->elsewhere;
+    s->has_standbys |= reach->standbys;
     s->ttl_ms = reach->ttl_ms > s->ttl_ms ? reach->ttl_ms : s->ttl_ms;
 }
 
@@ -46,6 +46,7 @@ void gtm_state__impaired_prepared(const struct gtm_state *state, struct gtm_stat
     unsigned *ttls_s = gtm_intent_name_ttls(intent);
     for (unsigned i = 0; i < intent->policies_count; i++) {
         struct reach reach = {next, -1, intent->policies[i].all_down == GTM_ALL_DOWN_FAIL_CLOSED,
+                              intent->policies[i].steer == GTM_STEER_FAILOVER,
                               ttls_s ? ttls_s[i] * UINT64_C(1000) : 0};
         policy_pools(intent, i, note_pool, &reach);
         if (reach.elsewhere && reach.first >= 0)
@@ -116,32 +117,45 @@ static const char *blocking_rule(const struct gtm_facts *facts, size_t pool, uns
 
 /* --- every second --- */
 
-static void keep(struct gtm_state *state, size_t pool, size_t e, unsigned family, bool needed)
+/* What one step has found for all addresses of a pool. */
+struct findings {
+    struct policy_need_signs need;
+    bool checks_may_err;
+    bool all_doubted[GTM_FAMILY_COUNT];
+};
+
+static void keep(struct gtm_state *state, size_t pool, size_t e, unsigned family,
+                 const struct findings *found)
 {
     struct gtm_state_next *now = state->now;
     size_t at = (now->facts->base[pool] + e) * 2 + family;
     struct gtm_address *a = &now->addresses[at];
     struct policy_recovery *r = &now->facts->recovery[at];
-    uint64_t now_ms = gtm_mono_ms(state->clock);
-    bool was = r->kept;
-    if (needed || (was && !a->needed_ms)) /* the latter is a new leader's */
-        a->needed_ms = now_ms;
-    r->kept = a->needed_ms && now_ms - a->needed_ms < (was ? KEPT_MS : NEEDED_MS) &&
-              (gtm_state__answers(now, gtm_state__own_evidence(state), a) ||
-               (now->facts->intent->pools[pool].partial_failover &&
-                gtm_state__merged(now, pool, a, false, NULL) == GTM_HEALTH_DEGRADED));
-    if (r->kept != was)
+    struct policy_need_signs signs = found->need;
+    bool down = r->state == POLICY_RECOVERY_DOWN;
+    signs.kept = r->kept;
+    signs.doubted =
+        a->held || (a->believed_ms && signs.now_ms - a->believed_ms < POLICY_PANIC_WINDOW_MS);
+    if (!(a->held && found->all_doubted[family]))
+        signs.response = gtm_state__response(
+            state, pool, at, found->checks_may_err && (signs.overloaded || r->kept));
+    r->kept = policy_need_step(&a->need, &signs);
+    if (r->kept != signs.kept)
         gtm_state__settle(state, pool, e, (enum gtm_family)family,
                           r->kept ? "it still answers, and the others lack the headroom"
                                   : "it no longer answers, or is no longer needed");
+    if (r->kept && down && !gtm_facts_paused(now->facts)) /* it has answered, so it is warm */
+        gtm_state__hurry(state, pool, e, family, true);
 }
 
 static void put_shift(struct gtm_state *state, size_t pool, size_t e, unsigned family,
                       const struct policy_autoshift *shift)
 {
     struct gtm_state_next *now = state->now;
-    struct policy_recovery *r = &now->facts->recovery[(now->facts->base[pool] + e) * 2 + family];
-    unsigned shifted = (unsigned)lround(1000 * shift->shifted);
+    size_t at = (now->facts->base[pool] + e) * 2 + family;
+    struct policy_recovery *r = &now->facts->recovery[at];
+    unsigned shifted =
+        (unsigned)gtm_max(lround(1000 * shift->shifted), now->addresses[at].need.withheld);
     uint8_t failing = (uint8_t)lround(100 * shift->told);
     if (r->shifted == shifted && r->impairment == shift->alarm && r->failing == failing)
         return;
@@ -186,7 +200,9 @@ static bool may_shift(const struct gtm_pool *pool, const struct policy_region_si
     return pool->autoshift;
 }
 
-static void decide(struct gtm_state *state, struct gtm_spill *s, struct policy_region_signs *signs)
+/* Returns how long the users and the figures take to follow a change. */
+static uint64_t decide(struct gtm_state *state, struct gtm_spill *s,
+                       struct policy_region_signs *signs)
 {
     const struct gtm_facts *facts = state->now->facts;
     const struct gtm_pool *p = &facts->intent->pools[s->pool];
@@ -214,6 +230,7 @@ static void decide(struct gtm_state *state, struct gtm_spill *s, struct policy_r
     for (size_t r = 0; r < s->count; r++)
         if (away[r] != (s->shifts[r].shifted > 0))
             tell(state, s, r);
+    return times.lag_ms;
 }
 
 /* Only a number from its query ends a trial: without one, the address may be dead. */
@@ -232,7 +249,43 @@ static void prolong_trial(const struct gtm_state *state, size_t at)
             r->since_ms = now_ms - most_ms;
 }
 
+/* A server may fail its check on purpose, to say that another one has the role. That is not so
+ * where several are known to serve side by side. */
+static bool may_doubt_checks(const struct gtm_facts *facts, struct gtm_spill *s)
+{
+    const struct gtm_pool *p = &facts->intent->pools[s->pool];
+    unsigned up = 0;
+    for (size_t e = 0; s->together_s < TOGETHER_S && up < 2 && e < p->endpoints_count; e++)
+        up += p->endpoints[e].weight > 0 &&
+              gtm_states_get(facts->states, s->pool, e, !p->endpoints[e].has_v4).health ==
+                  GTM_HEALTH_UP;
+    if (s->together_s < TOGETHER_S)
+        s->together_s = up > 1 ? s->together_s + 1 : 0;
+    return s->together_s >= TOGETHER_S && p->panic > 0 && !s->has_fallback && !s->has_standbys;
+}
+
 /* Users who have a fallback are kept from it only by an overload that spreads between regions. */
+static bool is_headroom_short(const struct gtm_facts *facts, const struct gtm_spill *s,
+                              const struct policy_region_signs *signs)
+{
+    enum policy_headroom headroom = policy_pool_headroom(s->shifts, signs, s->count);
+    return !gtm_pool_needs_role(facts->intent, s->pool, GTM_MONITOR_PRIMARY) &&
+           (s->has_fallback ? headroom == POLICY_HEADROOM_LACKING && s->count > 1
+                            : headroom != POLICY_HEADROOM_ENOUGH);
+}
+
+/* A panic that holds all that serves keeps them all. An address that was kept would pass for
+ * healthy, and draw the users of the others. */
+static bool is_all_doubted(const struct gtm_state_next *now, const struct gtm_spill *s,
+                           enum gtm_family family)
+{
+    bool all = now->facts->panic[s->pool * 2 + family] && !s->has_fallback;
+    for (size_t e = 0; all && e < now->facts->intent->pools[s->pool].endpoints_count; e++)
+        all = now->addresses[(now->facts->base[s->pool] + e) * 2 + family].held ||
+              !gtm_states_serves(now->facts->states, s->pool, e, family);
+    return all;
+}
+
 static void step_pool(struct gtm_state *state, struct gtm_spill *s)
 {
     const struct gtm_facts *facts = state->now->facts;
@@ -240,30 +293,39 @@ static void step_pool(struct gtm_state *state, struct gtm_spill *s)
     struct policy_region_signs signs[GTM_REGIONS_MAX];
     uint16_t place[GTM_REGIONS_MAX];
     gtm_state__read_signs(state, s, place, signs);
-    decide(state, s, signs);
-    enum policy_headroom headroom = policy_pool_headroom(s->shifts, signs, s->count);
-    bool needed = s->has_fallback ? headroom == POLICY_HEADROOM_LACKING && s->count > 1
-                                  : headroom != POLICY_HEADROOM_ENOUGH;
-    needed &= !gtm_pool_needs_role(facts->intent, s->pool, GTM_MONITOR_PRIMARY);
+    struct findings found = {
+        .need = {.now_ms = gtm_mono_ms(state->clock), .lag_ms = decide(state, s, signs)}};
+    found.need.needed = is_headroom_short(facts, s, signs);
+    found.checks_may_err = may_doubt_checks(facts, s);
+    for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++)
+        found.all_doubted[f] = is_all_doubted(state->now, s, (enum gtm_family)f);
     bool paused = gtm_facts_paused(facts), calm = true;
-    unsigned suffering = 0;
-    for (size_t r = 0; r < s->count; r++)
+    unsigned suffering = 0, overloaded = 0;
+    for (size_t r = 0; r < s->count; r++) {
         suffering += s->shifts[r].now || signs[r].serving <= 0;
+        overloaded += policy_region_is_overloaded(&s->shifts[r], &signs[r]);
+    }
     for (size_t i = 0; i < 2 * p->endpoints_count; i++) {
         size_t at = facts->base[s->pool] * 2 + i, region = place[p->endpoints[i / 2].region];
         const struct policy_recovery *r = &facts->recovery[at];
         const struct policy_autoshift *shift = &s->shifts[region];
         if (!gtm_endpoint_has(&p->endpoints[i / 2], i % 2))
             continue;
-        keep(state, s->pool, i / 2, i % 2, needed);
+        /* Its own region may look overloaded only because this address fails. */
+        found.need.overloaded =
+            found.need.needed &&
+            overloaded > (s->count > 1 && policy_region_is_overloaded(shift, &signs[region]));
+        keep(state, s->pool, i / 2, i % 2, &found);
         put_shift(state, s->pool, i / 2, i % 2, shift);
         prolong_trial(state, at);
-        uint64_t needed_ms = state->now->addresses[at].needed_ms;
-        bool lately = needed_ms && gtm_mono_ms(state->clock) - needed_ms < HURRY_MS;
+        bool lately =
+            policy_needed_within(&state->now->addresses[at].need, HURRY_MS, found.need.now_ms);
         bool cold = r->state == POLICY_RECOVERY_RAMPING && shift->now && signs[region].shed > 0 &&
                     suffering == 1;
+        /* A server that flaps has no time to ramp, and rebalancing needs utilisations. */
+        bool at_once = found.need.overloaded && r->falls > 1 && signs[region].utilisation < 0;
         if (!paused && !cold && (lately || r->kept))
-            gtm_state__hurry(state, s->pool, i / 2, i % 2);
+            gtm_state__hurry(state, s->pool, i / 2, i % 2, at_once);
         calm &= !shift->cause && !r->kept &&
                 (r->state == POLICY_RECOVERY_SERVING || r->state == POLICY_RECOVERY_DOWN);
     }

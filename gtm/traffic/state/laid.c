@@ -59,18 +59,16 @@ bool gtm_state_is_isolated(const struct gtm_state *state)
     return state->follow && (state->follow->isolated || state->follow->own_checks == GTM_OWN_ALL);
 }
 
+/* An overloaded server, or one with a wrong status, shows as well that the network works. */
 bool gtm_state_sees_any_up(const struct gtm_state *state)
 {
-    const struct gtm_intent *intent = state->now ? state->now->facts->intent : NULL;
-    bool up = false;
-    for (size_t p = 0; intent && p < intent->pools_count && !up; p++) {
-        size_t count = 0, known = 0;
-        struct gtm_obs_slot *slots = gtm_state_observations(state, p, &count, &known);
-        for (size_t i = 0; i < count && !up; i++)
-            up = slots[i].health == GTM_HEALTH_UP;
-        gtm_free(slots);
+    for (size_t i = 0; state->now && i < state->now->slots_count; i++) {
+        const struct gtm_slot *slot = &state->now->slots[i];
+        if (slot->health == GTM_HEALTH_UP || slot->result == HEALTH_RESULT_STATUS ||
+            health_history_struggles(&slot->history))
+            return true;
     }
-    return up;
+    return false;
 }
 
 /* region SIZE_MAX stands for all. */

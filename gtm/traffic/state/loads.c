@@ -203,7 +203,10 @@ static int prepare_spill(const struct gtm_state *state, struct gtm_state_next *n
             continue;
         size_t at = (next->facts->base[p] + e) * 2 + !pool->endpoints[e].has_v4;
         const struct policy_recovery *left = &next->facts->recovery[at];
-        if (left->shifted || left->impairment)
+        /* What is withheld from a needed address is no shift of its region. */
+        bool withheld = left->kept && gtm_states_get(next->facts->states, p, e, at % 2).health ==
+                                          GTM_HEALTH_DEGRADED;
+        if ((left->shifted && !withheld) || left->impairment)
             policy_impairment_resume(&s->shifts[r], left->shifted / 1000.0, left->impairment,
                                      left->failing / 100.0, gtm_mono_ms(state->clock));
         s->region_of[s->count++] = (uint16_t)pool->endpoints[e].region;

@@ -43,16 +43,26 @@ void gtm_state__own_heard(struct gtm_state *state, struct gtm_slot *slot, enum g
         state->opts.observed(state->opts.ctx, slot->pool);
 }
 
+/* The leader keeps it although it fails checks. Without etcd, only a good answer says that this is
+ * still right. */
+static bool is_kept(const struct gtm_state *state, size_t at)
+{
+    const struct gtm_state_next *now = state->now;
+    return (now->facts->recovery[at].kept || now->facts->panic_held[at]) &&
+           (state->follow->own_checks == GTM_OWN_ALL ? gtm_state__answers : gtm_state__connects)(
+               now, now, &now->addresses[at]);
+}
+
 /* They see the address down, the verdict does not, and users would go there. What an operator
  * ordered is no matter of health. */
-static bool differs(const struct gtm_state_next *now, size_t pool, size_t endpoint,
+static bool differs(const struct gtm_state *state, size_t pool, size_t endpoint,
                     enum gtm_family family)
 {
+    const struct gtm_state_next *now = state->now;
     const struct gtm_facts *facts = now->facts;
     size_t at = (facts->base[pool] + endpoint) * 2 + family;
     const struct gtm_address *address = &now->addresses[at];
-    return address->first && address->verdict != GTM_HEALTH_DOWN &&
-           !(facts->recovery[at].kept && gtm_state__answers(now, now, address)) &&
+    return address->first && address->verdict != GTM_HEALTH_DOWN && !is_kept(state, at) &&
            gtm_state__merged(now, pool, address, address->held || facts->panic_held[at], NULL) ==
                GTM_HEALTH_DOWN &&
            (address->local || gtm_states_serves(facts->states, pool, endpoint, family)) &&
@@ -151,19 +161,20 @@ static void put(struct gtm_state *state, size_t pool, size_t endpoint, enum gtm_
     *serving += gtm_states_serves(now->facts->states, pool, endpoint, family);
 }
 
-/* Own probes about one address: out, back, or as it is. */
-static void weigh(struct gtm_state *state, size_t pool, size_t endpoint, enum gtm_family family)
+/* Own probes about one address: out, back, or as it is. `spared`: it is needed as the last. */
+static void weigh(struct gtm_state *state, size_t pool, size_t endpoint, enum gtm_family family,
+                  bool spared)
 {
     struct gtm_state_next *now = state->now;
     struct gtm_address *address = &now->addresses[(now->facts->base[pool] + endpoint) * 2 + family];
-    bool down = differs(now, pool, endpoint, family);
+    bool down = differs(state, pool, endpoint, family);
     if (!down)
         address->wait = (struct policy_wait){0};
     bool may = state->follow->own_checks == GTM_OWN_ALL ||
                (state->follow->own_checks == GTM_OWN_KEEP && address->local) ||
                (state->follow->own_checks != GTM_OWN_NOTHING && address->wait.alone);
     may &= address->local || !gtm_state__failed_offline(now, address);
-    bool last = down && may && last_one(now, pool, endpoint, family);
+    bool last = down && may && (spared || last_one(now, pool, endpoint, family));
     bool out = down && may && !last;
     /* What their own panic holds: answers with others that are well go without it, as ever. */
     bool doubted = now->facts->panic_held[(now->facts->base[pool] + endpoint) * 2 + family] ||
@@ -213,12 +224,13 @@ static void own_panic(struct gtm_state *state, size_t pool)
 }
 
 /* Do own probes see everything down that serves by the verdict? */
-static bool is_stranded(const struct gtm_state_next *now, size_t pool, enum gtm_family family)
+static bool is_stranded(const struct gtm_state *state, size_t pool, enum gtm_family family)
 {
+    const struct gtm_state_next *now = state->now;
     for (size_t e = 0; e < now->facts->intent->pools[pool].endpoints_count; e++)
         if (!now->addresses[(now->facts->base[pool] + e) * 2 + family].revived &&
             gtm_states_serves(now->facts->states, pool, e, family) &&
-            !differs(now, pool, e, family))
+            !differs(state, pool, e, family))
             return false;
     return true;
 }
@@ -235,7 +247,7 @@ static void revive(struct gtm_state *state, size_t pool, enum gtm_family family)
 {
     struct gtm_state_next *now = state->now;
     const struct gtm_pool *p = &now->facts->intent->pools[pool];
-    bool stranded = state->follow->own_checks == GTM_OWN_ALL && is_stranded(now, pool, family);
+    bool stranded = state->follow->own_checks == GTM_OWN_ALL && is_stranded(state, pool, family);
     now->own[pool].revived &= family != GTM_FAMILY_V4;
     for (size_t e = 0; e < p->endpoints_count; e++) {
         size_t at = (now->facts->base[pool] + e) * 2 + family;
@@ -257,18 +269,31 @@ static void revive(struct gtm_state *state, size_t pool, enum gtm_family family)
     }
 }
 
+/* If all look down, those that still answer come first and stay. Otherwise an overloaded server
+ * might leave, and a dead one be the last. */
+static void weigh_family(struct gtm_state *state, size_t pool, enum gtm_family family)
+{
+    const struct gtm_state_next *now = state->now;
+    const struct gtm_pool *p = &now->facts->intent->pools[pool];
+    const struct gtm_address *first = &now->addresses[now->facts->base[pool] * 2 + family];
+    bool stranded = is_stranded(state, pool, family);
+    for (size_t e = 0; stranded && e < p->endpoints_count; e++)
+        if (gtm_state__answers(now, now, &first[e * 2]))
+            weigh(state, pool, e, family, true);
+    for (size_t e = 0; e < p->endpoints_count; e++)
+        if (gtm_endpoint_has(&p->endpoints[e], family) &&
+            !(stranded && gtm_state__answers(now, now, &first[e * 2])))
+            weigh(state, pool, e, family, false);
+}
+
 static void weigh_pool(struct gtm_state *state, size_t pool)
 {
-    struct gtm_state_next *now = state->now;
-    const struct gtm_pool *p = &now->facts->intent->pools[pool];
-    now->own[pool].due = false;
+    state->now->own[pool].due = false;
     own_panic(state, pool);
     for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++) {
         revive(state, pool, (enum gtm_family)f);
-        count_serving(now, pool, (enum gtm_family)f);
-        for (size_t e = 0; e < p->endpoints_count; e++)
-            if (gtm_endpoint_has(&p->endpoints[e], (enum gtm_family)f))
-                weigh(state, pool, e, (enum gtm_family)f);
+        count_serving(state->now, pool, (enum gtm_family)f);
+        weigh_family(state, pool, (enum gtm_family)f);
     }
 }
 
@@ -349,7 +374,7 @@ static void look_at(struct gtm_state *state, size_t pool, size_t endpoint, enum 
     struct gtm_state_next *now = state->now;
     struct gtm_address *address = &now->addresses[(now->facts->base[pool] + endpoint) * 2 + family];
     struct policy_wait *wait = &address->wait;
-    if (!differs(now, pool, endpoint, family)) {
+    if (!differs(state, pool, endpoint, family)) {
         *wait = (struct policy_wait){0};
         return;
     }

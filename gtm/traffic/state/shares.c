@@ -157,7 +157,8 @@ void gtm_state__release(struct gtm_state *state, struct gtm_state_next *next, si
             release(state, next, pool, f);
 }
 
-void gtm_state__hurry(struct gtm_state *state, size_t pool, size_t endpoint, unsigned family)
+void gtm_state__hurry(struct gtm_state *state, size_t pool, size_t endpoint, unsigned family,
+                      bool at_once)
 {
     struct gtm_state_next *now = state->now;
     struct policy_recovery *r = &now->facts->recovery[place(now, pool, endpoint, family)];
@@ -165,6 +166,8 @@ void gtm_state__hurry(struct gtm_state *state, size_t pool, size_t endpoint, uns
     if (!is_active(r))
         return;
     policy_recovery_hurry(r, pool_of(now, pool), gtm_mono_ms(state->clock));
+    if (at_once && r->state == POLICY_RECOVERY_RAMPING)
+        policy_recovery_release(r, gtm_mono_ms(state->clock));
     gtm_state__put_share(state, now, pool, endpoint, family);
     tell(state, now, pool, endpoint, family, from, "the rest of the pool lacks headroom");
     arm_for(state, r, pool_of(now, pool));

@@ -27,6 +27,58 @@ bool gtm_state__answers(const struct gtm_state_next *now, const struct gtm_state
     return struggles;
 }
 
+bool gtm_state__connects(const struct gtm_state_next *now, const struct gtm_state_next *own,
+                         const struct gtm_address *address)
+{
+    bool down = false;
+    for (uint32_t i = address->first; i; i = now->slots[i - 1].next) {
+        const struct gtm_slot *slot = &now->slots[i - 1];
+        const struct health_history *h = &own->slots[i - 1].history;
+        enum gtm_monitor_kind kind = now->facts->intent->monitors[slot->monitor].kind;
+        if (slot->health != GTM_HEALTH_DOWN)
+            continue;
+        if ((kind != GTM_MONITOR_HTTP && kind != GTM_MONITOR_HTTPS) || (h->dead && !h->failed))
+            return gtm_state__answers(now, own, address);
+        down = true;
+    }
+    return down || gtm_state__answers(now, own, address);
+}
+
+/* A wrong certificate or body may be a stranger's, so users never go there. */
+static enum policy_response latest_failure(const struct gtm_state *state, size_t at)
+{
+    const struct gtm_state_next *now = state->now, *own = gtm_state__own_evidence(state);
+    const struct gtm_state_opts *node = state->followed ? &state->followed->opts : &state->opts;
+    enum policy_response response = POLICY_RESPONSE_REJECTS;
+    for (uint32_t i = now->addresses[at].first; i; i = now->slots[i - 1].next) {
+        const char *key = own->slots[i - 1].key;
+        struct health_report report;
+        if (now->slots[i - 1].health != GTM_HEALTH_DOWN)
+            continue;
+        if (!key || !node->report || !node->report(node->ctx, key, &report))
+            return POLICY_RESPONSE_NONE;
+        if (report.last == HEALTH_RESULT_TIMEOUT)
+            response = POLICY_RESPONSE_HANGS;
+        else if (report.last != HEALTH_RESULT_STATUS &&
+                 (report.last != HEALTH_RESULT_OK || !now->facts->recovery[at].kept))
+            return POLICY_RESPONSE_NONE;
+    }
+    return response;
+}
+
+enum policy_response gtm_state__response(const struct gtm_state *state, size_t pool, size_t at,
+                                         bool also_failures)
+{
+    const struct gtm_state_next *now = state->now, *own = gtm_state__own_evidence(state);
+    const struct gtm_address *a = &now->addresses[at];
+    if (gtm_state__answers(now, own, a) ||
+        (now->facts->intent->pools[pool].partial_failover &&
+         gtm_state__merged(now, pool, a, false, NULL) == GTM_HEALTH_DEGRADED))
+        return POLICY_RESPONSE_STRUGGLES;
+    return also_failures && gtm_state__connects(now, own, a) ? latest_failure(state, at)
+                                                             : POLICY_RESPONSE_NONE;
+}
+
 /* Only a quorum can tell a failing region from this node's own bad link. Its own checks then give
  * the figure. */
 static void read_checks(const struct gtm_state *state, size_t at, struct policy_region_signs *to)
@@ -84,7 +136,7 @@ static void add_endpoint(const struct gtm_state *state, size_t pool, size_t e, u
     bool serves = gtm_facts_endpoint_serves(facts, pool, e);
     bool drained = !serves && (draining || admin == GTM_ADMIN_DRAIN || admin == GTM_ADMIN_DOWN);
     if (serves)
-        to->serving += share / 1000.0;
+        to->serving += share / 1000.0 * (1 - state->now->addresses[at].need.withheld / 1000.0);
     else if (sums->serving > 0)
         return;
     to->forced_up |= admin == GTM_ADMIN_UP;

@@ -9,6 +9,7 @@
 #include "policies/reach.h"
 
 #define FROZEN_MS 10000u /* between two reviews, which come every second */
+#define SLACK_MS  1500u  /* for the time since the last review, and a distant target */
 
 static bool is_unanswered(const struct gtm_slot *slot)
 {
@@ -44,7 +45,7 @@ static uint64_t recovery_ms(const struct gtm_monitor *monitor)
 {
     const struct health_rules rules = health_rules_of(monitor);
     return (uint64_t)gtm_max(rules.interval_ms, gtm_max(rules.timeout_ms, HEALTH_CONNECT_MS)) +
-           POLICY_LEADERLESS_MS + (uint64_t)rules.rise * HEALTH_RISE_MS;
+           SLACK_MS + (uint64_t)rules.rise * HEALTH_RISE_MS;
 }
 
 void gtm_state_review_stale(struct gtm_state *state, bool isolated, bool offline)

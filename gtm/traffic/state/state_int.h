@@ -22,6 +22,7 @@
 #include "policies/balance.h"
 #include "policies/impairment.h"
 #include "policies/merge.h"
+#include "policies/needed.h"
 #include "policies/recovery.h"
 #include "policies/role.h"
 #include "policies/spill.h"
@@ -66,9 +67,10 @@ struct gtm_address {
                             later than the machine's by what makes 1 longer ago than any panic */
     bool held;           /* … and that is not believed: panic */
     /* decide */
-    uint64_t needed_ms; /* when its pool last lacked headroom; monotonic */
-    bool listed;        /* in `active` */
-    bool not_last_good; /* as it was before the first commit; follow: by the verdict */
+    struct policy_need need;
+    uint64_t believed_ms; /* when a panic last stopped holding it; monotonic */
+    bool listed;          /* in `active` */
+    bool not_last_good;   /* as it was before the first commit; follow: by the verdict */
     /* follow */
     uint8_t verdict;         /* enum gtm_health, as the leader has it */
     uint16_t withheld;       /* of its weight, by the verdict: GTM_SHARE_FULL less its share */
@@ -109,6 +111,8 @@ struct gtm_spill {
     uint64_t ttl_ms;         /* the longest of the names that lead to the pool */
     uint64_t watch_until_ms; /* a calm pool without figures costs nothing; monotonic */
     bool has_fallback;       /* without it, its users would get another pool or no answer */
+    bool has_standbys;       /* a policy uses its regions one after the other */
+    uint8_t together_s;      /* for how long several endpoints were up at once, up to a limit */
     bool *told;              /* were said to shed */
 };
 
@@ -402,9 +406,17 @@ static inline uint8_t gtm_state__told_struggle(const struct gtm_slot *slot)
 /* Does every monitor that has the address down in `now` still get answers in `own`? */
 bool gtm_state__answers(const struct gtm_state_next *now, const struct gtm_state_next *own,
                         const struct gtm_address *address);
+/* The same, or do the HTTP checks at least get connections? */
+bool gtm_state__connects(const struct gtm_state_next *now, const struct gtm_state_next *own,
+                         const struct gtm_address *address);
+/* What the checks of an address get. HANGS and REJECTS need `also_failures`, which costs more. */
+enum policy_response gtm_state__response(const struct gtm_state *state, size_t pool, size_t at,
+                                         bool also_failures);
 void gtm_state__settle(struct gtm_state *state, size_t pool, size_t endpoint,
                        enum gtm_family family, const char *cause);
-void gtm_state__hurry(struct gtm_state *state, size_t pool, size_t endpoint, unsigned family);
+/* `at_once` skips the ramp. Manual failback stays manual. */
+void gtm_state__hurry(struct gtm_state *state, size_t pool, size_t endpoint, unsigned family,
+                      bool at_once);
 
 /* --- loads.c --- */
 

@@ -32,8 +32,9 @@ class Loaded(Web):
                 if self.behaviour == "stopped":
                     return
                 body = json.dumps(self.report() if callable(self.report) else self.report).encode()
-                con.sendall(b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n"
-                            b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
+                status = b"503 Unavailable" if self.behaviour == "503" else b"200 OK"
+                con.sendall(b"HTTP/1.1 %s\r\nContent-Type: application/json\r\n"
+                            b"Content-Length: %d\r\n\r\n%s" % (status, len(body), body))
         except OSError:
             pass
         finally:

@@ -10,7 +10,7 @@ import pytest
 
 from cluster_harness import Cluster, Etcd
 from gtmctl import printed, run_at
-from harness import ZONE, address, gtmd, problem_names, settle, wait_for
+from harness import ZONE, address, gtmd, lasts, problem_names, settle, wait_for
 from prometheus import prometheus
 from room_world import REGIONS, Place, intent, loaded, shares
 
@@ -158,6 +158,21 @@ def test_a_slow_server_leaves_while_the_rest_has_headroom_and_then_stays():
         wait_for(lambda: "lacks headroom" in endpoint(node, "us")["share_reason"], "the reason")
         servers[0].set("stopped")
         wait_for(lambda: shares(node, "us-east", 20) == {AP: 1}, "a dead server always leaves")
+
+
+def test_a_wrong_status_gets_users_only_because_the_others_are_overloaded():
+    # With this TTL, the share is not raised a second time.
+    with running(config("").replace("ttl: 1s", "ttl: 1h")) as (node, servers):
+        lasts(4, lambda: endpoint(node, "us")["health"] == "up", "gtm sees the servers side by side")
+        servers[0].set("503")
+        at_home(node, 0)
+        servers[1].report = {**WELL, "load": 1, "errors": 0.3}
+        wait_for(lambda: "keeps 25 % of its weight" in (endpoint(node, "us")["share_reason"] or ""), "the reason",
+                 shown=lambda: endpoint(node, "us"))
+        assert endpoint(node, "us")["health"] == "degraded"
+        at_home(node, 0.25)
+        servers[0].set("stopped")
+        at_home(node, 0)
 
 
 def test_a_shift_outlasts_its_leader_and_the_last_region_returns_without_etcd():

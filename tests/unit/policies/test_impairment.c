@@ -283,10 +283,49 @@ static void test_users_return_when_a_batch_has_ended(void **state)
     assert_true(!shifts[0].alarm && shifts[0].shifted == 0);
 }
 
+static void test_the_fading_errors_of_an_overload_move_nobody_more(void **state)
+{
+    begin(1000, 50);
+    regions[0].utilisation = 1;
+    regions[0].errors = 0.3;
+    after(2);
+    double shifted = shifts[0].shifted;
+    regions[0].utilisation = 0.7;
+    regions[0].errors = 0.2;
+    after(20);
+    assert_true(shifts[0].shifted <= shifted);
+    assert_int_equal(after(20), POLICY_IMPAIRED_ERRORS); /* they have another cause */
+    assert_true(shifts[0].shifted > 0.9);
+}
+
+static void test_without_figures_a_pool_is_sized_for_the_loss_of_one_region(void **state)
+{
+    struct policy_autoshift calm[5] = {};
+    struct policy_region_signs five[5];
+    for (int i = 0; i < 5; i++)
+        five[i] = (struct policy_region_signs){.size = 1, .serving = i > 0, .utilisation = -1};
+    assert_int_equal(policy_pool_headroom(calm, five, 5), POLICY_HEADROOM_ENOUGH);
+    five[1].serving = 0;
+    assert_int_equal(policy_pool_headroom(calm, five, 5), POLICY_HEADROOM_DOUBTFUL);
+}
+
+static void test_failing_checks_beside_a_loss_count_despite_good_figures(void **state)
+{
+    begin(100, 50);
+    regions[0].serving = 0;
+    regions[1].failed_checks = 0.5;
+    regions[1].checks_fail_now = true;
+    after(1);
+    assert_int_equal(policy_pool_headroom(shifts, regions, 3), POLICY_HEADROOM_LACKING);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_errors_need_a_hundred_requests),
+        cmocka_unit_test(test_the_fading_errors_of_an_overload_move_nobody_more),
+        cmocka_unit_test(test_without_figures_a_pool_is_sized_for_the_loss_of_one_region),
+        cmocka_unit_test(test_failing_checks_beside_a_loss_count_despite_good_figures),
         cmocka_unit_test(test_users_go_only_where_it_is_much_better),
         cmocka_unit_test(test_a_few_errors_elsewhere_do_not_keep_users_in_a_broken_region),
         cmocka_unit_test(test_the_last_region_to_recover_gets_time),

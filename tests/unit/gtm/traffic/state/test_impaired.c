@@ -4,6 +4,7 @@
  */
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
+#include "gtm/base/mem.h"
 #include "gtm/traffic/state/state_int.h"
 #include "tests/support/parse.h"
 
@@ -18,7 +19,8 @@ static struct world {
     struct gtm_clock_fake clock;
     struct gtm_state_opts opts;
     struct gtm_state *state;
-    double requests_per_s[2], errors[2];
+    double requests_per_s[2], errors[2], utilisation[2];
+    enum health_result last; /* of every check */
 } w;
 
 static int on_flip(void *ctx, const struct gtm_states *states, const struct gtm_touched *touched)
@@ -31,7 +33,7 @@ static void signs(void *ctx, const struct gtm_facts *facts, size_t pool, size_t 
 {
     to->requests_per_s = w.requests_per_s[region];
     to->errors = w.errors[region];
-    to->utilisation = 0.2;
+    to->utilisation = w.utilisation[region];
     to->queries_per_s = 10;
 }
 
@@ -96,7 +98,7 @@ static const struct policy_recovery *first_address(void)
 
 static int setup(void **state)
 {
-    w = (struct world){.requests_per_s = {100, 100}};
+    w = (struct world){.requests_per_s = {100, 100}, .utilisation = {0.2, 0.2}};
     gtm_clock_fake_init(&w.clock);
     w.clock.mono_ns = 1000u * UINT64_C(1000000000);
     w.clock.wall_ms = 1795194000000;
@@ -190,6 +192,92 @@ static void failing_checks_of_ipv6_impair_a_region(void **state)
     assert_int_equal(first_address()->impairment, POLICY_IMPAIRED_ERRORS);
 }
 
+/* --- a server that fails every check, while the other one is overloaded --- */
+
+static bool report(void *ctx, const char *key, struct health_report *ret)
+{
+    *ret = (struct health_report){.last = w.last};
+    return true;
+}
+
+static const char *why(void *ctx)
+{
+    return "";
+}
+
+static void feed(size_t endpoint, enum gtm_health health)
+{
+    gtm_state_feed(w.state,
+                   &(struct gtm_state_fed){.endpoint = endpoint, .health = health, .why = why});
+}
+
+static void overload(bool on)
+{
+    w.utilisation[1] = on ? 1 : 0.8;
+    w.errors[1] = on ? 0.2 : 0;
+}
+
+/* Of 1000. */
+static unsigned first_share(void)
+{
+    const struct gtm_states *states = gtm_state_facts(w.state)->states;
+    return gtm_states_serves(states, 0, 0, GTM_FAMILY_V4)
+               ? gtm_states_share(states, 0, 0, GTM_FAMILY_V4)
+               : 0;
+}
+
+/* Returns its share after two seconds of that. */
+static unsigned reject(const char *keys, const char *more, enum health_result result,
+                       bool side_by_side)
+{
+    gtm_state_free(w.state);
+    w.state = NULL;
+    w.opts.report = report;
+    w.last = result;
+    overload(false);
+    lead(keys, more);
+    w.state->now->slots[0].key = gtm_strdup("p/a/m/4"); /* as if this node checked it */
+    feed(0, GTM_HEALTH_UP);
+    feed(1, side_by_side ? GTM_HEALTH_UP : GTM_HEALTH_DOWN);
+    run(10);
+    feed(0, GTM_HEALTH_DOWN);
+    feed(1, GTM_HEALTH_UP);
+    run(10);
+    assert_int_equal(first_share(), 0);
+    overload(true);
+    run(2);
+    return first_share();
+}
+
+static void a_wrong_status_gets_only_the_users_who_fit_nowhere_else(void **state)
+{
+    assert_int_equal(reject("monitors: m,", "", HEALTH_RESULT_STATUS, true), 250);
+    run(10);
+    assert_int_equal(first_share(), 500);
+    overload(false);
+    run(50);
+    assert_int_equal(first_share(), 500);
+    run(20);
+    assert_int_equal(first_share(), 0);
+    overload(true); /* so it is needed for longer */
+    run(2);
+    overload(false);
+    run(200);
+    assert_int_equal(first_share(), 250);
+    w.last = HEALTH_RESULT_REFUSED;
+    run(1);
+    assert_int_equal(first_share(), 0);
+}
+
+static void other_failures_and_deliberate_ones_get_nobody(void **state)
+{
+    assert_int_equal(reject("monitors: m,", "", HEALTH_RESULT_TIMEOUT, true), 0);
+    assert_int_equal(reject("monitors: m,", "", HEALTH_RESULT_BODY, true), 0);
+    assert_int_equal(reject("monitors: m,", "", HEALTH_RESULT_STATUS, false), 0); /* a role */
+    assert_int_equal(reject("monitors: m,", ORDER("eu, us"), HEALTH_RESULT_STATUS, true), 0);
+    assert_int_equal(reject("monitors: m, panic: 0,", "", HEALTH_RESULT_STATUS, true), 0);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
@@ -197,6 +285,8 @@ int main(void)
     gtm_log_set_sink(test_drop_line, NULL);
     const struct CMUnitTest tests[] = {
         TEST(a_pool_without_monitors_keeps_its_shift_under_a_new_leader),
+        TEST(a_wrong_status_gets_only_the_users_who_fit_nowhere_else),
+        TEST(other_failures_and_deliberate_ones_get_nobody),
         TEST(an_impairment_keeps_its_start),
         TEST(a_new_leader_does_not_take_a_shift_for_spillover),
         TEST(another_order_of_regions_is_not_taken_for_missing_users),
