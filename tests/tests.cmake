@@ -209,7 +209,7 @@ gtm_simulator(drills gtm_sim_drills drills/seeds 256 3000 gtm_sim_loop gtm_sim_c
 gtm_sim_test(drills/restores gtm_sim_drills --from 1000001 --seeds $<IF:$<BOOL:${GTM_TESTS_LONG}>,300,16>)
 gtm_simulator(outages gtm_sim_outages outages/seeds 50 1000 gtm_sim_loop gtm_sim_cluster gtm_capacity gtm_verdicts
               WRAP gtm_loop_new gtm_loop_base gtm_loop_stop gtm_loop_free gtm_thread_start pthread_join health_probe_ops_of
-              gtm_users_now gtm_state_weigh_impaired)
+              gtm_users_now gtm_state_weigh_impaired policy_survey_evaluate)
 gtm_sim_test(outages/scenarios gtm_sim_outages --scenario all --seeds 2)
 target_compile_options(gtm_sim_outages PRIVATE -Wno-missing-field-initializers)
 gtm_simulator(probation gtm_sim_probation probation/seeds 2000 2000 gtm_policies)

@@ -51,6 +51,12 @@ struct gtm_picture *__wrap_gtm_users_now(struct gtm_users *users)
     return &picture;
 }
 
+/* The table of losses is for people, and would take a fifth of the time. */
+int __wrap_policy_survey_evaluate(struct policy_survey *survey)
+{
+    return GTM_OK;
+}
+
 static void on_second(void *arg)
 {
     struct node *n = arg;

@@ -81,9 +81,7 @@ void plan_draw(struct plan *p)
     p->reports = chance(0.7);
     p->by_proxy = p->reports && chance(0.3);
     p->report_s = ONE_OF(double, 2.5, 2.5, 2.5, 10);
-    p->autoshift = chance(0.7);
-    p->pool_keys = ONE_OF(const char *, "", INIT_KEYS, INIT_KEYS,
-                          "failback: {hold: 30s, ramp: 5m}, partial_failover: true,");
+    p->pool_keys = INIT_KEYS;
     for (int i = 0, count = ONE_OF(int, 1, 1, 1, 2, 2, 3); i < count; i++) {
         p->faults[i] = draw_fault(p, i ? between(0, p->faults[0].until_s + 30) : 0);
         p->end_s = fmax(p->end_s, p->faults[i].until_s + AFTER_S);
@@ -144,8 +142,8 @@ struct gtm_intent *plan_config(void)
             ? ", load: {requests_per_s: /rps, load: /cpu, latency_ms: /ms, errors: /errors}"
             : "",
         p->reports ? "capacity: {survive: any_region}\n" : "");
-    gtm_buf_addf(&text, "pools: [{name: www, monitors: [web], autoshift: %s, %s endpoints: [\n",
-                 p->autoshift ? "true" : "false", p->pool_keys);
+    gtm_buf_addf(&text, "pools: [{name: www, monitors: [web], %s %s endpoints: [\n",
+                 p->autoshift ? "autoshift: true," : "", p->pool_keys);
     for (int s = 0; s < sim.servers; s++)
         gtm_buf_addf(&text, "  {name: e%d, region: r%d, addresses: [192.0.2.%d], weight: %.0f},\n",
                      s, region_of(s), s + 1, p->demand[region_of(s)]);
@@ -164,10 +162,9 @@ const char *plan_text(void)
     const struct plan *p = &sim.plan;
     int len =
         snprintf(text, sizeof(text),
-                 "%d regions of %d at %.0f %%, %s, TTL %d s, %s%s%s%s%s queue %g s, %d retries, "
+                 "%d regions of %d at %.0f %%, %s, TTL %d s,%s%s%s queue %g s, %d retries, "
                  "scaling %.0f s",
                  p->regions, p->servers_per_region, 100 * p->utilisation, p->steer, p->ttl_s,
-                 p->pool_keys, p->autoshift ? " autoshift," : "",
                  p->by_proxy  ? " proxy reports,"
                  : p->reports ? " reports,"
                               : "",

@@ -23,8 +23,9 @@ struct total {
     uint64_t runs, harmed;
     double failed[ROUTERS];
 };
-/* With autoshift: all runs, each shape, and several faults. Then all runs without it. */
-static struct total totals[SHAPES + 2];
+/* All runs, those with one fault of each shape, and then these. */
+enum { SEVERAL = SHAPES, ALL_FIGURES, PROXY_FIGURES, NO_FIGURES, ROWS };
+static struct total totals[ROWS];
 static struct plan scenario;
 static struct answers answers[ROUTERS];
 static int judged;  /* ticks times regions */
@@ -103,19 +104,21 @@ static void count(struct total *total, bool harmed)
 static const char *circumstance(void)
 {
     const struct plan *p = &sim.plan;
-    bool hidden = false, lying = false, flapping = false;
+    bool hidden = false, cut = false, lying = false, flapping = false;
     for (const struct fault *f = p->faults; f->shape; f++) {
         hidden |= f->shape == USERS_CUT ||
                   ((f->shape == ERRORS || f->shape == SLOWNESS) && !f->checks_too);
-        lying |= f->shape == CHECK_ERRORS || f->shape == PEERS_CUT || f->shape == PEERS_LOSSY;
+        cut |= f->shape == PEERS_CUT || f->shape == PEERS_LOSSY;
+        lying |= f->shape == CHECK_ERRORS;
         flapping |= f->shape == FLAPPING;
     }
-    return service_failed(IDEAL) > service_failed(NOTHING) + HARM_MAX      ? "ideal too"
-           : hidden && !(p->reports && p->autoshift) && p->faults[1].shape ? "hidden fault"
-           : !p->reports && p->checks_bypass                               ? "hidden overload"
-           : lying                                                         ? "wrong checks"
-           : flapping                                                      ? "flapping"
-                                                                           : "other";
+    return service_failed(IDEAL) > service_failed(NOTHING) + HARM_MAX ? "ideal too"
+           : !p->reports && p->checks_bypass                          ? "hidden overload"
+           : hidden && (!p->reports || p->by_proxy)                   ? "hidden fault"
+           : cut                                                      ? "cut off"
+           : lying                                                    ? "wrong checks"
+           : flapping                                                 ? "flapping"
+                                                                      : "other";
 }
 
 static struct sim_failure judge(uint64_t seed)
@@ -123,9 +126,12 @@ static struct sim_failure judge(uint64_t seed)
     static char detail[1200];
     double failed = service_failed(GTM);
     bool harmed = failed > service_failed(NOTHING) + HARM_MAX;
-    count(&totals[sim.plan.autoshift ? 0 : SHAPES + 1], harmed);
-    if (sim.plan.autoshift)
-        count(&totals[sim.plan.faults[1].shape ? SHAPES : sim.plan.faults[0].shape], harmed);
+    count(&totals[0], harmed);
+    count(&totals[sim.plan.faults[1].shape ? SEVERAL : sim.plan.faults[0].shape], harmed);
+    count(&totals[sim.plan.by_proxy  ? PROXY_FIGURES
+                  : sim.plan.reports ? ALL_FIGURES
+                                     : NO_FIGURES],
+          harmed);
     snprintf(detail, sizeof(detail), "%.1f %% failed (nothing %.1f, ideal %.1f): %s", failed,
              service_failed(NOTHING), service_failed(IDEAL), plan_text());
     sim_say("%s", detail);
@@ -164,28 +170,33 @@ static struct sim_failure run(uint64_t seed, const struct mutant_kind *kind, boo
     return failure;
 }
 
+static double avoided(const struct total *t)
+{
+    return (t->failed[NOTHING] - t->failed[GTM]) / (t->failed[NOTHING] - t->failed[IDEAL]);
+}
+
 static bool report(uint64_t seeds)
 {
-    puts("faults           runs  harmed     gtm nothing   ideal  avoided");
-    for (int shape = 0; shape <= SHAPES + 1; shape++) {
-        const struct total *t = &totals[shape];
-        double runs = (double)t->runs, avoidable = t->failed[NOTHING] - t->failed[IDEAL];
+    static const char *const later_rows[] = {"several", "all figures", "proxy figures",
+                                             "no figures"};
+    puts("                 runs  harmed     gtm nothing   ideal  avoided");
+    for (int row = 0; row < ROWS; row++) {
+        const struct total *t = &totals[row];
+        double runs = (double)t->runs;
         if (!t->runs)
             continue;
         printf("%-15s%6" PRIu64 "%8" PRIu64 "%8.2f%8.2f%8.2f",
-               shape > SHAPES    ? "no autoshift"
-               : shape == SHAPES ? "several"
-               : shape           ? shape_words[shape]
-                                 : "all",
+               row >= SEVERAL ? later_rows[row - SEVERAL]
+               : row          ? shape_words[row]
+                              : "all",
                t->runs, t->harmed, t->failed[GTM] / runs, t->failed[NOTHING] / runs,
                t->failed[IDEAL] / runs);
-        if (avoidable > 0.1 * runs)
-            printf("%7.0f %%", 100 * (t->failed[NOTHING] - t->failed[GTM]) / avoidable);
+        if (t->failed[NOTHING] - t->failed[IDEAL] > 0.1 * runs)
+            printf("%7.1f %%", 100 * avoided(t));
         putchar('\n');
     }
-    const double *all = totals[0].failed;
-    return totals[0].harmed + totals[SHAPES + 1].harmed <= 1 + seeds / 30 &&
-           (seeds < 1000 || all[NOTHING] - all[GTM] >= 0.8 * (all[NOTHING] - all[IDEAL]));
+    return totals[0].harmed <= 1 + seeds / 75 && totals[ALL_FIGURES].harmed <= 1 + seeds / 300 &&
+           (seeds < 1000 || (avoided(&totals[0]) >= 0.76 && avoided(&totals[ALL_FIGURES]) >= 0.93));
 }
 
 static const char *choose_scenario(size_t n)

@@ -48,7 +48,7 @@ static const struct {
      {.most = 0.5,
       .utilisation = 0.45,
       .checks_bypass = true,
-      .pool_keys = "failback: {hold: 5s, ramp: 5m}, partial_failover: true,",
+      .pool_keys = "failback: {hold: 5s, ramp: 5m},",
       .judged_from_s = 20,
       .end_s = 120,
       .faults = {{SERVERS_SILENT, A, 0, 10, .cold = true}}}},
@@ -57,7 +57,7 @@ static const struct {
       .utilisation = 0.55,
       .reports = true,
       .checks_bypass = true,
-      .pool_keys = "failback: {hold: 30s, ramp: 5m}, partial_failover: true,",
+      .pool_keys = "failback: {hold: 30s, ramp: 5m},",
       .judged_from_s = 22,
       .end_s = 40,
       .faults = {{SLOWNESS, ALL, 0, 10, 1, true, .stagger_s = 1}}}},
@@ -109,6 +109,52 @@ static const struct {
       .judged_from_s = 20,
       .end_s = 80,
       .faults = {{SLOWNESS, ALL, 0, 2.5, 1, true}}}},
+    {"wrong-check-at-70",
+     {.most = 3,
+      .by_default = true,
+      .utilisation = 0.7,
+      .end_s = 180,
+      .faults = {{CHECK_ERRORS, A, 0, EVER, 1}}}},
+    {"broken-at-40",
+     {.most = 0.01,
+      .by_default = true,
+      .judged_from_s = 5,
+      .end_s = 60,
+      .faults = {{ERRORS, A, 0, EVER, 1, true}}}},
+    {"checks-mostly-fail-everywhere",
+     {.most = 0.01,
+      .by_default = true,
+      .utilisation = 0.7,
+      .ttl_s = 30,
+      .end_s = 180,
+      .faults = {{CHECK_ERRORS, ALL, 0, EVER, 0.92}}}},
+    {"checks-recover-one-by-one",
+     {.most = 0.5,
+      .by_default = true,
+      .utilisation = 0.75,
+      .checks_bypass = true,
+      .end_s = 90,
+      .faults = {{CHECK_ERRORS, ALL, 0, 20, 1, .stagger_s = 1.5}}}},
+    {"flapping-at-75",
+     {.most = 12,
+      .by_default = true,
+      .utilisation = 0.75,
+      .end_s = 120,
+      .faults = {{FLAPPING, A, 0, EVER, 10}}}},
+    {"standby-out-of-reach",
+     {.most = 14,
+      .by_default = true,
+      .steer = "failover",
+      .reports = true,
+      .end_s = 60,
+      .faults = {{USERS_CUT, B, 0, EVER}, {ERRORS, A, 0, EVER, 0.1}}}},
+    {"last-region-overloaded",
+     {.most = 27,
+      .by_default = true,
+      .utilisation = 0.45,
+      .judged_from_s = 20,
+      .end_s = 80,
+      .faults = {{REGION_LOST, B | C, 0, EVER}}}},
     {"noise",
      {.most = 1.01,
       .most_away = 1e-6,
@@ -124,10 +170,11 @@ const char *plan_scenario(size_t n, struct plan *p)
         return NULL;
     *p = scenarios[n].plan;
     p->regions = 3;
-    p->servers_per_region = p->ttl_s = 1;
+    p->servers_per_region = 1;
+    p->ttl_s = p->ttl_s ? p->ttl_s : 1;
     p->queue_s = 2;
-    p->autoshift = true;
-    p->steer = "nearest";
+    p->autoshift = !p->by_default;
+    p->steer = p->steer ? p->steer : "nearest";
     p->pool_keys = p->pool_keys ? p->pool_keys : INIT_KEYS;
     p->report_s = p->report_s > 0 ? p->report_s : 2.5;
     p->utilisation = p->utilisation > 0 ? p->utilisation : 0.4;

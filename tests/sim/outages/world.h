@@ -18,7 +18,7 @@
 #define PATIENCE_S  3.0 /* then a user gives up */
 #define SLOW_S      5.0 /* of a slow request */
 #define TTL_MAX_S   30
-#define INIT_KEYS   "failback: {hold: 30s, ramp: 2m}, flap: {half_life: 5m}, partial_failover: true,"
+#define INIT_KEYS   "failback: {hold: 30s, ramp: 2m}, flap: {half_life: 5m},"
 
 /* --- the plan: plan.c and scenarios.c --- */
 
@@ -64,7 +64,8 @@ struct plan {
 
     const char *steer, *pool_keys;
     int ttl_s;
-    bool autoshift;
+    bool autoshift;  /* the pool says so, and does not leave it to the default */
+    bool by_default; /* of a scenario: the opposite */
     bool reports;    /* servers report their load, and the configuration has `capacity` */
     bool by_proxy;   /* the reports lack the utilisation, as a proxy's statistics do */
     double report_s; /* the mean age of a request in a report */
