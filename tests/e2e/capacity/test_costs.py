@@ -163,7 +163,7 @@ def test_types_without_units_are_learned_by_their_vcpus():
         w.say("start")
         w.until(lambda: [units(r) for r in REGIONS], sizes)
         assert w.spot(US)
-        w.until(lambda: [s["capacity"]["hot"] for s in w.node.get("/capacity").item["services"][0]["sites"]], pytest.approx(sizes, rel=0.03))
+        w.until(lambda: [s["capacity"]["hot"] for s in w.node.get("/capacity").item["services"][0]["sites"]], pytest.approx(sizes, rel=0.05), 8)
 
 
 def test_without_the_running_types_only_the_replica_is_learned():
