@@ -201,7 +201,7 @@ class Etcd:
         for _ in range(3 if check and args[0] in ("get", "put", "del") else 1):
             done = subprocess.run([f"{ETCD_BIN}/etcdctl", "--endpoints", urls, "--command-timeout=25s", *user, *args], input=stdin,
                                   capture_output=True, text=True, timeout=30, check=False, env={"ETCDCTL_API": "3", "PATH": "/usr/bin:/bin"})
-            if not re.search("^Error: etcdserver: (request timed out|leader changed|no leader)", done.stderr, re.M):
+            if not re.search("^Error: (etcdserver: (request timed out|leader changed|no leader)|context deadline exceeded)", done.stderr, re.M):
                 break
         assert not check or done.returncode == 0, done.stderr
         return done.stdout
