@@ -253,7 +253,9 @@ static void describe_proxy(struct agent__pooler *p, const struct repl_view *view
     if (p->seen.answers &&
         (ret->paused != p->latest.paused || strcmp(ret->member, p->latest.member) != 0))
         pooler_log(p, GTM_LOG_INFO,
-                   ret->paused ? "the proxy holds its writers" : "the proxy forwards its writers",
+                   ret->paused          ? "the proxy holds its writers"
+                   : p->seen.member < 0 ? "the proxy refuses its writers"
+                                        : "the proxy forwards its writers",
                    gtm_kv_str("primary", repl_member_name(&p->spec, p->seen.member)));
 }
 

@@ -25,15 +25,15 @@ static int successor_of(struct repl_route_state *state, const struct repl_own *o
                                                                               : REPL_NOBODY;
 }
 
-/* Sessions stay with the old primary while it may finish their commits. A direct failover is past
- * that almost as soon as it is claimed. */
-static bool is_deposed(const struct repl_view *view)
+/* Sessions stay with the old primary while it may finish their commits. A direct failover is hardly
+ * ever called off, so a proxy whose clients must log in again lets them begin at its claim. */
+static bool is_deposed(const struct repl_route_state *state, const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
+    bool is_final = !own->revocable || (state->may_refuse && own->direct.fork.timeline);
     return own->parked || view->cut_off ||
            (view->linked_ms &&
-            (own->state == REPL_PROMOTING ||
-             (own->state == REPL_SEALING && (!own->revocable || own->direct.fork.timeline))));
+            (own->state == REPL_PROMOTING || (own->state == REPL_SEALING && is_final)));
 }
 
 /* This ends sessions, so a missed inspection, a report of an earlier epoch or an upgrade is not
@@ -130,15 +130,16 @@ static void route_readers(struct repl_route_state *state, const struct repl_view
 }
 
 /* The writers are refused when their sessions end, and again before their release if they have
- * waited as long once more. */
+ * waited as long once more. Those that have reached the successor are left alone. */
 static bool refuses_writers(struct repl_route_state *state, const struct repl_view *view,
                             int writer, bool opens)
 {
     const struct repl_own *own = view->own;
     uint64_t since_ms = view->now_ms - state->refused_ms;
     bool stale = own->lossless || (own->lost_ms && own->since_ms - own->lost_ms >= REPL_STALE_MS);
-    bool leaves = own->state != REPL_ACTIVE && !own->chosen && !own->pausing && view->linked_ms &&
-                  writer != own->named;
+    bool fails_over = own->state != REPL_ACTIVE && (own->state == REPL_SEALING || own->revocable) &&
+                      !own->chosen && !own->pausing && view->linked_ms;
+    bool leaves = fails_over && writer != own->named && (!opens || state->closed_ms);
     if (!state->may_refuse)
         return false;
     if (state->refused_ms ? opens && state->closed_ms && since_ms >= REPL_STALE_MS
@@ -159,9 +160,9 @@ struct repl_route repl_route(struct repl_route_state *state, const struct repl_v
         return route;
     repl_names(view, &names);
     int successor = view->cut_off ? REPL_NOBODY : successor_of(state, own, names.writing);
-    route.writer = successor >= 0                             ? successor
-                   : is_deposed(view) || has_wrong_data(view) ? REPL_NOBODY
-                                                              : own->named;
+    route.writer = successor >= 0                                    ? successor
+                   : is_deposed(state, view) || has_wrong_data(view) ? REPL_NOBODY
+                                                                     : own->named;
     bool opens = successor >= 0 || (route.writer >= 0 && is_primary_open(view));
     route.refuses = refuses_writers(state, view, route.writer, opens);
     if (opens)

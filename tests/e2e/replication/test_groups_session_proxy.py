@@ -93,6 +93,23 @@ def test_a_failover_ends_the_sessions_that_hang(group):
     check_writers(new, writer)
 
 
+def test_a_failover_empties_the_queue_of_an_application(group):
+    """Its pool has one connection, and its requests wait in turn."""
+    def request():
+        with proxy.connect() as con:
+            return ask(con, "SELECT host(inet_server_addr())")
+    old = group.primary()
+    with SessionProxy(group) as proxy, concurrent.futures.ThreadPoolExecutor(1) as pool, proxy.connect() as session:
+        old.signal_host(signal.SIGSTOP)
+        try:
+            queue = [pool.submit(ask, session, "SELECT 1"), *(pool.submit(request) for _ in range(3))]
+            assert all(isinstance(waiting.exception(), psycopg2.Error) for waiting in queue)
+            new = group.primary(but=old)
+            wait_for(lambda: proxy.server() == new.address, "new requests are served")
+        finally:
+            group.heal()
+
+
 @long
 def test_a_proxy_that_is_lost_with_its_region_fails_no_failover(group):
     old = group.primary()

@@ -221,6 +221,22 @@ static void a_long_hold_ends_with_refusals_too(void **state)
     assert_writers(NEW, false);
 }
 
+static void writers_that_have_reached_the_successor_are_left_alone(void **state)
+{
+    begin_failover(REPL_STALE_MS - 1);
+    own.revocable = true;
+    own.next = NEW;
+    own.direct = (struct repl_direct){.timeline = 2, .fork.timeline = 1};
+    assert_writers(REPL_NOBODY, true);
+    memory.successor = NEW;
+    memory.successor_epoch = own.epoch;
+    assert_writers(NEW, false);
+    own.state = REPL_PROMOTING;
+    own.member = NEW;
+    own.since_ms += 1000;
+    assert_writers(NEW, false);
+}
+
 static void quick_failovers_switchovers_and_pools_refuse_nobody(void **state)
 {
     begin_failover(REPL_STALE_MS - 1);
@@ -245,6 +261,7 @@ int main(void)
         cmocka_unit_test_setup(current_standbys_keep_readers_without_a_primary, set_up),
         cmocka_unit_test_setup(writers_that_have_waited_long_are_refused_for_a_moment, set_up),
         cmocka_unit_test_setup(a_long_hold_ends_with_refusals_too, set_up),
+        cmocka_unit_test_setup(writers_that_have_reached_the_successor_are_left_alone, set_up),
         cmocka_unit_test_setup(quick_failovers_switchovers_and_pools_refuse_nobody, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
