@@ -4,6 +4,7 @@
  * nothing came in between.
  */
 #include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_rollout.h"
 #include "gtm/ctl/commands.h"
@@ -283,28 +284,39 @@ int ctl_apply(struct ctl *ctl)
     return rc;
 }
 
-/* The file keeps its owner and mode, and a link stays a link. */
-static int save_edited(const char *link, const char *text)
+/* The confirmation may have stood for long. */
+static int check_unchanged(const char *path, const char *before)
 {
-    struct gtm_error err = {0};
-    struct stat was;
-    char path[PATH_MAX];
-    if (realpath(link, path) == NULL || stat(path, &was) != 0)
-        return ctl_fail(CTL_FAILED, "nothing was changed: %s: %s", link, strerror(errno));
-    if (gtm_fs_write_atomic(path, text, strlen(text), was.st_mode & ALLPERMS, &err) != GTM_OK)
-        return ctl_fail(CTL_FAILED, "nothing was changed: %s: %s; make the edit yourself", link,
-                        err.text);
-    if (chown(path, was.st_uid, was.st_gid) != 0)
-        ctl_hint("%s now belongs to you: %s.", link, strerror(errno));
-    return CTL_OK;
+    char *text = NULL;
+    size_t len = 0;
+    bool same = gtm_fs_read(path, GTM_MANIFEST_FILE_MAX, &text, &len, NULL) == GTM_OK &&
+                strcmp(text, before) == 0;
+    gtm_free(text);
+    return same ? CTL_OK
+                : ctl_fail(CTL_CONFLICT,
+                           "nothing was applied, since %s has changed: repeat the command", path);
 }
 
-int ctl_apply_if(struct ctl *ctl, const char *edited,
+/* The file keeps its owner and mode, and a link stays a link. */
+static void save_edit(const char *link, const char *text)
+{
+    struct stat was;
+    char path[PATH_MAX];
+    if (realpath(link, path) == NULL || stat(path, &was) != 0 ||
+        gtm_fs_write_atomic(path, text, strlen(text), was.st_mode & ALLPERMS, NULL) != GTM_OK)
+        ctl_hint("%s cannot be saved, so the next apply would undo a change: see gtmctl diff -f "
+                 "%s, and edit the file.",
+                 link, link);
+    else if (chown(path, was.st_uid, was.st_gid) != 0)
+        ctl_hint("%s now belongs to you: %s.", link, strerror(errno));
+}
+
+int ctl_apply_if(struct ctl *ctl, const struct ctl_edit *edit,
                  int (*check)(struct ctl *ctl, const struct ctl_proposal *what))
 {
     struct change c = {.ask = ask_apply,
                        .path = ctl->file,
-                       .edited = edited,
+                       .edited = edit != NULL ? edit->after : NULL,
                        .base_rev = -1,
                        .shown = true,
                        .done = "applied"};
@@ -323,10 +335,12 @@ int ctl_apply_if(struct ctl *ctl, const char *edited,
         rc = ctl_confirm(ctl);
         if (rc == CTL_OK && !ctl->yes) /* the question may have stood for long */
             rc = check(ctl, &(struct ctl_proposal){item, c.list, true});
-        if (rc == CTL_OK && edited != NULL)
-            rc = save_edited(ctl->file, edited);
+        if (rc == CTL_OK && edit != NULL)
+            rc = check_unchanged(ctl->file, edit->before);
         if (rc == CTL_OK)
             rc = ask_apply(ctl, &c, false, &root);
+        if (rc == CTL_OK && edit != NULL)
+            save_edit(ctl->file, edit->after);
     }
     /* One document: that of an adoption is its trial. */
     if (rc == CTL_OK && !(ctl_machine(ctl) && ctl->command->run == ctl_replication_adopt))

@@ -32,13 +32,17 @@ const char *ctl_command_text(const struct ctl_command *command, char out[CTL_COM
 
 int ctl_status(struct ctl *ctl);
 int ctl_apply(struct ctl *ctl);
-/* Applies ctl->file if check says CTL_OK of its dry run, and nobody applies in between. `edited`,
- * unless NULL, is applied in place of the file's text, and replaces it once that is confirmed. */
+/* The text of a file, and what a command has made of it. */
+struct ctl_edit {
+    char *before, *after;
+};
+/* Applies ctl->file if check says CTL_OK of its dry run, and nobody applies in between. An `edit`,
+ * unless NULL, is applied in place of the file's text, and then saved. */
 struct ctl_proposal {
     const struct gtm_json *item, *files; /* the IntentChange; as they were sent */
     bool again;                          /* the operator has said yes since the first check */
 };
-int ctl_apply_if(struct ctl *ctl, const char *edited,
+int ctl_apply_if(struct ctl *ctl, const struct ctl_edit *edit,
                  int (*check)(struct ctl *ctl, const struct ctl_proposal *what));
 int ctl_diff(struct ctl *ctl);
 int ctl_rollback(struct ctl *ctl);

@@ -178,26 +178,25 @@ static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
     return refused ? CTL_BLOCKED : rc;
 }
 
-/* Returns the file's text with automatic failover, or NULL if it is to stay as it is. A database
- * cluster that gtm has already keeps the mode that its file gave it. */
-static char *with_automatic_failover(struct ctl *ctl)
+/* The result has no `after` if the file is to stay as it is. A database cluster that gtm has
+ * already keeps the mode that its file gave it. */
+static struct ctl_edit turn_automatic_failover_on(struct ctl *ctl)
 {
     struct gtm_json *group = NULL;
-    char *text = NULL, *edited = NULL;
+    struct ctl_edit edit = {0};
     size_t len = 0;
 
     if (strcmp(ctl->file, "-") != 0 && access(ctl->file, W_OK) == 0 &&
-        gtm_fs_read(ctl->file, GTM_MANIFEST_FILE_MAX, &text, &len, NULL) == GTM_OK &&
+        gtm_fs_read(ctl->file, GTM_MANIFEST_FILE_MAX, &edit.before, &len, NULL) == GTM_OK &&
         ctl_request_quietly(ctl, "GET", ctl_path("/api/v1/groups/%s", ctl->argv[0]), NULL,
                             &group) == 404)
-        edited = ctl_with_automatic_failover(ctl->file, text, len, ctl->argv[0]);
-    if (edited != NULL)
+        edit.after = ctl_with_automatic_failover(ctl->file, edit.before, len, ctl->argv[0]);
+    if (edit.after != NULL)
         ctl_hint("The adoption adds failover: {mode: auto} to %s, so that gtm fails over by itself "
-                 "whenever that loses nothing. To be asked each time, write mode: approve there.",
+                 "when that is safe. To be asked each time, write mode: approve there first.",
                  ctl->file);
     gtm_json_free(group);
-    gtm_free(text);
-    return edited;
+    return edit;
 }
 
 int ctl_replication_adopt(struct ctl *ctl)
@@ -212,9 +211,10 @@ int ctl_replication_adopt(struct ctl *ctl)
     ctl->repeatable = true;         /* the inspection changes nothing */
     int rc = get_trial(ctl, &root); /* a standalone node says so, before files are sent */
     gtm_json_free(root);
-    char *edited = rc == CTL_OK ? with_automatic_failover(ctl) : NULL;
+    struct ctl_edit edit = rc == CTL_OK ? turn_automatic_failover_on(ctl) : (struct ctl_edit){0};
     if (rc == CTL_OK)
-        rc = ctl_apply_if(ctl, edited, may_adopt);
-    gtm_free(edited);
+        rc = ctl_apply_if(ctl, edit.after != NULL ? &edit : NULL, may_adopt);
+    gtm_free(edit.before);
+    gtm_free(edit.after);
     return rc != CTL_OK || ctl->dry_run || ctl->no_wait ? rc : ctl_await_whole(ctl);
 }

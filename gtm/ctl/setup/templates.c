@@ -141,12 +141,10 @@ static void add_steering(const struct setup_cluster *cluster, bool located, stru
 
 static void add_database(const struct setup_cluster *cluster, struct gtm_buf *out)
 {
-    size_t regions = 0, witnesses = 0;
+    size_t regions = 0;
 
-    for (size_t i = 0; i < cluster->count; i++) {
+    for (size_t i = 0; i < cluster->count; i++)
         regions += setup__is_name_server(cluster, &cluster->hosts[i]);
-        witnesses += cluster->hosts[i].role == SETUP_WITNESS;
-    }
     if (regions < 2)
         return;
     gtm_buf_addf(out,
@@ -161,11 +159,8 @@ static void add_database(const struct setup_cluster *cluster, struct gtm_buf *ou
                  "#   - name: orders\n"
                  "#     driver: postgresql\n"
                  "#     mode: synchronous  # each commit waits for a standby in another region\n"
-                 "#     failover: %s\n",
-                 address_type(cluster), address_type(cluster),
-                 regions + witnesses > 2
-                     ? "{mode: auto}  # gtm waits for you only if a write could be lost"
-                     : "{mode: approve}  # auto needs a witness in a third place");
+                 "#     failover: {mode: auto}  # with approve, each failover waits for you\n",
+                 address_type(cluster), address_type(cluster));
     if (regions == 2)
         gtm_buf_adds(out, "#     sync: {when_no_voter: continue}  # with block, writes stop while "
                           "the only standby is down\n");

@@ -47,7 +47,7 @@ def fixture_world(tmp_path_factory):
             host.sh(f"pg_createcluster {SYSTEM_PG} main -o ssl=off -o wal_log_hints=on -- --no-sync; pg_ctlcluster {SYSTEM_PG} main start")
             host.ctl("db", "enroll", "orders", "--listen" if region == EU else "--standby", "--yes")
         intent = world.folder / "shop" / "cluster.yaml"
-        intent.write_text(intent.read_text().replace("{hold: 30s, ramp: 2m}", "{hold: 1s, ramp: 1s}"))
+        intent.write_text(intent.read_text().replace("{hold: 30s, ramp: 2m}", "{hold: 1s, ramp: 1s}").replace("mode: auto", "mode: approve"))
         intent.write_text(re.sub(r"(?s)#       - \{name: writer.*?\n\n", lambda found: re.sub(r"(?m)^# ", "", found[0]), intent.read_text(), 1))
         world.ctl("db", "adopt", "orders", "-f", intent, "--yes")
         over = threading.Event()
