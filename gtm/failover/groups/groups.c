@@ -152,6 +152,13 @@ static bool next_group(const struct gtm_groups *groups, size_t *it, struct repl_
     return false;
 }
 
+static void pass_targets(const struct gtm_groups *groups, const struct repl_view *view)
+{
+    gtm_executor__set_targets(groups->executor, view->spec->name,
+                              gtm_groups__slow_targets(groups, view).members,
+                              gtm_groups__distances(groups, view));
+}
+
 static void on_inputs(void *arg)
 {
     struct gtm_groups *groups = arg;
@@ -167,9 +174,7 @@ static void on_inputs(void *arg)
     /* Before the inputs, whose revision guards the move against a newer drain. */
     struct repl_group group;
     for (size_t it = 0; groups->executor && next_group(groups, &it, &group);)
-        gtm_executor__set_targets(groups->executor, group.view.spec->name,
-                                  gtm_groups__slow_targets(groups, &group.view).members,
-                                  gtm_groups__distances(groups, &group.view));
+        pass_targets(groups, &group.view);
     gtm_groups__read_inputs(groups, &inputs);
     if (groups->executor)
         gtm_executor_set_inputs(groups->executor, &inputs);
@@ -226,6 +231,8 @@ static void on_changed(void *arg, const char *name)
     }
     note_rebuilds(g, &now.view, spec);
     gtm_groups__note_proxies(g, &now.view);
+    if (!rc && groups->executor) /* a failover may begin before the next second */
+        pass_targets(groups, &now.view);
     groups->heard_ms = gtm_mono_ms(groups->opts.clock);
     g->names_stale = true;
     bool awaits_promotion = repl_is_moving(now.view.own) && now.view.own->state != REPL_ACTIVE;

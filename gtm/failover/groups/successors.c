@@ -67,7 +67,9 @@ void gtm_groups__locate_clients(const struct gtm_intent *intent, const struct gt
  * healthy. */
 static bool may_need_successor(const struct repl_view *view)
 {
-    bool may = view->own->operation[0] || repl_slowness(view, NULL) || repl_is_lost(view, NULL);
+    const struct repl_report *report = view->reports[view->own->member];
+    bool may = view->own->operation[0] || repl_slowness(view, NULL) ||
+               (report && (report->down_ms || report->stalled_ms || report->busy_ms));
     for (size_t i = 0; i < view->votes_count; i++)
         may |= view->votes[i].down && view->votes[i].epoch == view->own->epoch;
     return may;

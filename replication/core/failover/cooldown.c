@@ -48,8 +48,8 @@ void repl__clear_cooldown(struct repl_own *own)
 
 bool repl__end_cooldown(const struct repl_view *view, struct repl_change *ret)
 {
-    if (!is_cooling(view) || since_promotion_ms(view) < REPL_PROVEN_MS || view->own->asks ||
-        !repl_is_seen_healthy(view) || repl_slowness(view, NULL))
+    if (!is_cooling(view) || llabs(view->wall_ms - view->own->since_ms) < REPL_PROVEN_MS ||
+        view->own->asks || !repl_is_seen_healthy(view) || repl_slowness(view, NULL))
         return false;
     ret->own = *view->own;
     ret->has_own = true;

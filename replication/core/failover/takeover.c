@@ -27,9 +27,13 @@
  */
 #include "replication/core/core_int.h"
 
+#include <sys/param.h>
+
 /* Between nearer members two commits cost less than the chance to call the failover off. */
 #define FAR_MS 30u
-/* What is left of the default wait outlasts a stall of 2.5 s and a probe's round trip. */
+/* The default wait outlasts a stall of 2.5 s by SPARE_MS and a probe's interval. A head start must
+ * leave a probe's round trip of that. */
+#define SPARE_MS      350u
 #define HEAD_START_MS 250u
 
 bool repl__suits_direct(const struct repl_view *view)
@@ -53,13 +57,17 @@ bool repl__suits_direct(const struct repl_view *view)
  * cut off with the primary still has all of failover.after to stop its reads (store/cut.h). */
 uint32_t repl_silence_limit_ms(const struct repl_view *view)
 {
-    uint32_t early_ms = 0;
-    uint32_t voters =
-        !view->spec->after_ms && repl__suits_direct(view) ? view->sync->seal.voters : 0;
-    for (; voters; voters &= voters - 1)
-        if (view->reports[__builtin_ctz(voters)]->commit_ms > early_ms)
-            early_ms = view->reports[__builtin_ctz(voters)]->commit_ms;
-    return repl_after_ms(view->spec) - (early_ms < HEAD_START_MS ? early_ms : HEAD_START_MS);
+    uint32_t commit_ms = 0, round_trip_ms = 0;
+    if (view->spec->after_ms || !repl__suits_direct(view))
+        return repl_after_ms(view->spec);
+    for (uint32_t voters = view->sync->seal.voters; voters; voters &= voters - 1) {
+        int m = __builtin_ctz(voters);
+        commit_ms = MAX(commit_ms, view->reports[m]->commit_ms);
+        round_trip_ms =
+            MAX(round_trip_ms, view->reports[view->own->member]->db.followers[m].round_trip_ms);
+    }
+    uint32_t spare_ms = SPARE_MS - MIN(round_trip_ms, SPARE_MS);
+    return repl_after_ms(view->spec) - MIN(MIN(commit_ms, spare_ms), HEAD_START_MS);
 }
 
 bool repl__is_within_fork(const struct repl_own *own, struct repl_position end)

@@ -12,7 +12,7 @@ static int setup(void **state)
     make_group();
     spec.automatic = true;
     spec.cooldown_ms = 3600000;
-    own.cool_since_ms = NOW_MS - 10000;
+    own.since_ms = own.cool_since_ms = NOW_MS - 10000;
     world = (struct repl_world){.view = &view, .node = "n"};
     return 0;
 }
@@ -46,6 +46,8 @@ static void it_ends_once_the_new_primary_has_served_well(void **state)
 {
     assert_false(ends());
     own.cool_since_ms = NOW_MS - REPL_PROVEN_MS;
+    assert_false(ends()); /* its promotion took long */
+    own.since_ms = own.cool_since_ms;
     own.slow_move_ms = own.cool_since_ms - 500;
     assert_true(ends());
     assert_int_equal(change.own.slow_move_ms, 0);
@@ -58,7 +60,7 @@ static void it_ends_once_the_new_primary_has_served_well(void **state)
 
 static void a_failed_attempt_to_leave_a_slow_disk_is_remembered(void **state)
 {
-    own.cool_since_ms = NOW_MS - REPL_PROVEN_MS;
+    own.since_ms = own.cool_since_ms = NOW_MS - REPL_PROVEN_MS;
     own.slow_move_ms = own.cool_since_ms + 1;
     assert_true(ends());
     assert_int_equal(change.own.slow_move_ms, own.slow_move_ms);

@@ -312,6 +312,8 @@ static void a_direct_failover_begins_earlier_by_its_commit(void **state)
     assert_true(repl_is_lost(&view, NULL));
     reports[C].commit_ms = 900;
     assert_int_equal(repl_silence_limit_ms(&view), 2750);
+    reports[A].db.followers[B].round_trip_ms = 300;
+    assert_int_equal(repl_silence_limit_ms(&view), 2950);
     spec.after_ms = 3000;
     assert_int_equal(repl_silence_limit_ms(&view), 3000);
 }
