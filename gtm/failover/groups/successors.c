@@ -5,7 +5,7 @@
  */
 #include "gtm/failover/groups/groups_int.h"
 #include "gtm/model/location.h"
-#include "gtm/traffic/users/picture.h"
+#include "gtm/traffic/users/users.h"
 #include "replication/core/checks/slow.h"
 #include "replication/core/clients/pooler.h"
 
