@@ -104,6 +104,8 @@ class HostsBed(Bed):
 
     def edit_cluster_file(self, text):
         """Uncomments the database and the drill."""
+        if self.setup.bins[0] != str(BUILD / "bin"):  # the previous release, whose init writes no level
+            text = replaced(text, ("level: next, ", ""))
         return re.sub(r"^# (?!yaml-language-server|capacity|alerts|  - to:)", "", text, flags=re.M)
 
     def add_proxy(self, region, *flags):
