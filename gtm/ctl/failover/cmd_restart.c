@@ -182,13 +182,19 @@ static int refuse_unknown(const struct ctl *ctl, const struct gtm_json *group)
     return CTL_OK;
 }
 
-/* A step of an interrupted command may still be under way. */
+/* A step of an interrupted command may still be under way. Without the primary's report, it would
+ * seem that no member needs a restart, which restarts them all. */
 static int get_idle_group(struct ctl *ctl, struct gtm_json **root)
 {
     for (uint64_t end_ms = ctl_now_ms() + REFUSED_MS;; ctl_poll_pause()) {
         int rc = get_group(ctl, root);
         const struct gtm_json *group = gtm_json_get(*root, "item");
-        bool busy = !ctl_has(group, "operation", "");
+        const struct gtm_json *primary =
+            ctl_named(gtm_json_get(group, "members"), ctl_text(group, "writer"));
+        bool has_process =
+            !ctl_has(group, "driver", "patroni") && !ctl_has(group, "driver", "exec");
+        bool busy =
+            !ctl_has(group, "operation", "") || (primary && has_process && !process_of(primary));
         EACH_ITEM(m, gtm_json_get(group, "members"))
             busy |= gtm_json_bool(m, "stopping", false) || ctl_has(m, "role", "starting") ||
                     ctl_has(m, "role", "stopped");
