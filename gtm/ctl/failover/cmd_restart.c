@@ -11,6 +11,7 @@
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
+#include "replication/core/kinds.h"
 
 #include <string.h>
 
@@ -191,8 +192,8 @@ static int get_idle_group(struct ctl *ctl, struct gtm_json **root)
         const struct gtm_json *group = gtm_json_get(*root, "item");
         const struct gtm_json *primary =
             ctl_named(gtm_json_get(group, "members"), ctl_text(group, "writer"));
-        bool has_process =
-            !ctl_has(group, "driver", "patroni") && !ctl_has(group, "driver", "exec");
+        enum repl_kind kind = repl_kind_find(ctl_text(group, "driver"));
+        bool has_process = kind == REPL_KINDS || !repl_kind_traits[kind].managed;
         bool busy =
             !ctl_has(group, "operation", "") || (primary && has_process && !process_of(primary));
         EACH_ITEM(m, gtm_json_get(group, "members"))
